@@ -7,6 +7,7 @@ import {
   wholeNumber,
   withClient,
 } from '../framework/index.ts';
+import { clientsCommand } from './clients-command.ts';
 import { healthCommand } from './health-command.ts';
 import { findMember, member, memberTitle } from './member.ts';
 import { statusCommand } from './status-command.ts';
@@ -14,6 +15,7 @@ import { statusCommand } from './status-command.ts';
 export const checkCommands = [
   statusCommand('status', 'first'),
   healthCommand('health'),
+  clientsCommand,
   group({
     name: 'endpoint',
     summary: 'check endpoint status and health',

@@ -11,7 +11,10 @@ export const applyOptions = {
   '--keys-only': 'do not print values, even on a terminal',
 };
 
-export type ApplyOptions = OptionsOf<typeof applyOptions>;
+export type ApplyOptions = OptionsOf<typeof applyOptions> & {
+  /** Only `import` has this option. */
+  readonly wait?: boolean | undefined;
+};
 
 export const transactionHelp = `
 A change of up to 10,000 keys (about 120 through a gateway) is a single transaction. A larger one is

@@ -9,6 +9,7 @@ import { erase } from './erase.ts';
 import { exportCommand } from './export.ts';
 import { history } from './history-command.ts';
 import { importCommand } from './import.ts';
+import { readersCommand } from './readers-command.ts';
 import { revert } from './revert.ts';
 import { schema } from './schema-commands.ts';
 
@@ -21,6 +22,7 @@ ${transactionHelp}`;
 export const configurationCommands = [
   importCommand,
   exportCommand,
+  readersCommand,
   history,
   erase,
   revert,

@@ -15,9 +15,12 @@ export const exitCodes = {
   commandFailed: 4,
   /**
    * `import --check` and `revert --check`: there are differences. `reboot patched`: the fleet is
-   * not patched. `jobs --check`: a job needs attention.
+   * not patched. `jobs --check`: a job needs attention. `import --wait`: a reader rejects the
+   * settings or lags.
    */
   different: 5,
+  /** `import --wait`: the import succeeded, but not all of its readers could be checked. */
+  unconfirmed: 6,
   /**
    * The lock or permit was not acquired within --wait, or immediately with --try; the command was
    * not run.

@@ -15,6 +15,7 @@ export * from './io.ts';
 export * from './operands.ts';
 export * from './options.ts';
 export * from './output/colors.ts';
+export * from './output/columns.ts';
 export * from './output/command-result.ts';
 export * from './output/format.ts';
 export * from './output/printable.ts';

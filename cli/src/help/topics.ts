@@ -19,8 +19,10 @@ export const topics: Readonly<Record<string, (program: Command) => string>> = {
   4  The command run by watch --exit-on-error or files --once failed.
   5  A check failed:
        import --check, revert --check  there are differences
+       import --wait                   a reader rejects the settings or did not receive them
        reboot patched                  the fleet is not patched
        jobs --check                    a job needs attention
+  6  import --wait: the settings are stored, but it is unconfirmed whether their readers use them.
 
 "lock", "semaphore acquire" and "elect" return the exit code of the command they run, or 128 plus
 the signal number if a signal interrupted the command or the wait. Without a command, they exit with

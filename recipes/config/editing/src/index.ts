@@ -1,4 +1,5 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
+export { missingMemberText, programText, requestText, watchesText } from './client-texts.ts';
 export {
   type Change,
   type Comparison,
@@ -37,3 +38,4 @@ export {
 } from './documents/put-conflict.ts';
 export { visibleShape } from './entries/visible-shape.ts';
 export { shortList } from './printable.ts';
+export { type JudgedReader, judgeReaders, lastChangeOf } from './reader-status.ts';
