@@ -1,7 +1,8 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
 import { pause, systemClock } from '@lockstep/client/internal';
-import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
+import { type ByteString, emptyBytes, textFromBytes } from '@lockstep/client/internal/protocol';
 import { ActionLog, actionKey } from './actions/action-log.ts';
+import { ClientsModel } from './clients/clients-model.ts';
 import { KeyWriter } from './editor/key-writer.ts';
 import { NewKey } from './editor/new-key.ts';
 import { OpenKey } from './editor/open-key.ts';
@@ -68,6 +69,7 @@ export class ConsoleState {
   readonly locks: LocksModel;
   readonly cluster: ClusterModel;
   readonly rates: RequestRatesModel;
+  readonly clients: ClientsModel;
   readonly actionLog: ActionLog;
   readonly schemaCheck: SchemaCheck;
   readonly user: User | undefined;
@@ -127,6 +129,7 @@ export class ConsoleState {
     });
     this.cluster = new ClusterModel(client, changed, () => this.currentUser.rejected());
     this.rates = new RequestRatesModel(client, changed);
+    this.clients = new ClientsModel(client, changed);
     this.actionLog = new ActionLog(client, changed);
     this.schemaCheck = new SchemaCheck(client, changed);
   }
@@ -375,6 +378,7 @@ export class ConsoleState {
     if (view === 'fleet') this.#followFleet();
     this.#showFleet();
     if (this.#showsLocks) this.locks.open();
+    this.#refreshReaders();
     if (isOtherView || view === 'leases') this.#pollNow();
     this.changed();
   }
@@ -417,6 +421,13 @@ export class ConsoleState {
     const isOperator = this.currentUser.mayReadSome(fleetRoot);
     if (location.hash !== '' || isOperator || this.#closing.signal.aborted) return;
     if (folder !== undefined) this.go(this.keys.folderAddress(folder), 'replace');
+  }
+
+  #refreshReaders(): void {
+    const { view, folder } = this.#address;
+    const name = textFromBytes(folder);
+    if (view === 'keys' && name && this.currentUser.mayWriteSome(folder))
+      void this.clients.refreshReaders(name);
   }
 
   #followFleet(): void {
@@ -462,6 +473,8 @@ export class ConsoleState {
         this.#followWithoutIndex().catch(() => {}); // The next poll tries again.
         this.changed();
         if (this.view === 'leases') await this.leases.refresh(this.#address.name);
+        this.#refreshReaders();
+        if (this.view === 'clients') await this.clients.refreshClients();
         await this.locks.refresh();
         if (this.view === 'members') await this.rates.refresh();
       }

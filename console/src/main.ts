@@ -1,4 +1,5 @@
 import { render } from 'lit-html';
+import { clientViews } from './clients/clients-model.ts';
 import { ConsoleState, connect, fleetBoard } from './console-state.ts';
 import { editingLibrary } from './editor/schema-check.ts';
 import { recipes } from './locks/lock-state.ts';
@@ -65,7 +66,14 @@ function preloadForFailover(): void {
   if (hasPreloaded || isUnderSubpath || console_.cluster.members.length < 2) return;
   hasPreloaded = true;
   setTimeout(() => {
-    for (const part of [transferDialogs, recipes, fleetBoard, fleetView, editingLibrary])
+    for (const part of [
+      transferDialogs,
+      recipes,
+      fleetBoard,
+      fleetView,
+      editingLibrary,
+      clientViews,
+    ])
       part.load().catch(() => {});
   }, 1_000);
 }

@@ -2,6 +2,7 @@ import type { ClientInfo } from '@lockstep/client/internal/protocol';
 import {
   columns,
   defineCommand,
+  orTooOld,
   printableText,
   wholeNumber,
   withClient,
@@ -24,8 +25,9 @@ single client to the members. The JSON output has the keys of each connection's 
   async run(context, { limit: given }) {
     const limit = wholeNumber(given ?? '100', '--limit', 1);
     const { clientsOf } = await import('@lockstep/client/internal');
-    const { programText, requestText, watchesText } = await import('@lockstep/editing');
-    const { blindSpotsOf, orTooOld } = await import('./blind-spots.ts');
+    const { blindSpotsOf, programText, requestText, watchesText } = await import(
+      '@lockstep/editing'
+    );
     const result = await withClient(context, (client) => orTooOld(clientsOf(client, limit)));
     const { clients, count } = result;
     const head = [

@@ -1,7 +1,7 @@
-import type { JudgedReader } from '@lockstep/editing';
 import {
   columns,
   defineCommand,
+  orTooOld,
   pluralize,
   printableText,
   withClient,
@@ -22,8 +22,8 @@ not listed, and a gateway lists only its own. To wait for the readers after a ch
   async run(context, { folder: given }) {
     const { readersOf } = await import('@lockstep/client/internal');
     const { folderPrefix } = await import('@lockstep/config/internal');
-    const { judgeReaders, lastChangeOf, programText } = await import('@lockstep/editing');
-    const { blindSpotsOf, orTooOld } = await import('../cluster/blind-spots.ts');
+    const { blindSpotsOf, judgeReaders, lastChangeOf, programText, readerStatusText } =
+      await import('@lockstep/editing');
     const folder = folderPrefix(given);
     const result = await withClient(context, async (client) => {
       const found = await orTooOld(readersOf(client, folder));
@@ -37,7 +37,7 @@ not listed, and a gateway lists only its own. To wait for the readers after a ch
       printableText(reader.user ?? '-'),
       reader.folders.map((one) => printableText(one || '/')).join(' over '),
       String(reader.revision),
-      statusText(reader),
+      readerStatusText(reader),
     ]);
     return {
       json: result,
@@ -47,10 +47,3 @@ not listed, and a gateway lists only its own. To wait for the readers after a ch
     };
   },
 });
-
-function statusText({ status, staleReason, rejectedKeys = [] }: JudgedReader): string {
-  if (status === 'rejected')
-    return `rejects ${rejectedKeys.map(printableText).join(', ') || 'a key that you cannot read'}`;
-  if (staleReason === undefined) return status === 'current' ? 'up to date' : 'behind';
-  return `${status === 'current' ? 'stale' : 'behind'} (${staleReason})`;
-}

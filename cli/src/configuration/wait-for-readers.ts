@@ -2,14 +2,21 @@ import { type Client, pause } from '@lockstep/client';
 import { messageOf, readersOf } from '@lockstep/client/internal';
 import type { ReaderInfo, ReadersResult } from '@lockstep/client/internal/protocol';
 import {
+  blindSpotsOf,
   type JudgedReader,
   judgeReaders,
   lastChangeOf,
   programText,
   shortList,
 } from '@lockstep/editing';
-import { blindSpotsOf, orTooOld } from '../cluster/blind-spots.ts';
-import { type Answer, exitCodes, pluralize, printableText, shellWord } from '../framework/index.ts';
+import {
+  type Answer,
+  exitCodes,
+  orTooOld,
+  pluralize,
+  printableText,
+  shellWord,
+} from '../framework/index.ts';
 
 /** What an import wrote. */
 export interface Written {

@@ -22,5 +22,6 @@ export * from './output/printable.ts';
 export * from './password.ts';
 export * from './prompt.ts';
 export * from './tls-files.ts';
+export * from './too-old.ts';
 export * from './until-stopped.ts';
 export * from './with-client.ts';

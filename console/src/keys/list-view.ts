@@ -7,6 +7,7 @@ import {
 } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
+import { folderReaders } from '../clients/clients-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { countOf, countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
@@ -39,6 +40,7 @@ export function listPanel(app: ConsoleState): TemplateResult {
         ${search.isEmpty ? html`${breadcrumbs(app)}${schemaTag(app)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(app, folder, mayWrite)}` : searchScope(app)}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
+      ${folderReaders(app)}
       ${subfolders(app)}
       ${table(app)}
       ${footer(app)}

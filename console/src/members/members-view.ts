@@ -21,7 +21,8 @@ export function membersPanel(app: ConsoleState): TemplateResult {
   const { status, members, down, fault } = cluster;
   return html`
     <section class="panel wide" aria-label="Members">
-      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : faultToleranceText(members, down)}</span></h2></div>
+      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : faultToleranceText(members, down)}</span></h2>
+        <a class="button plain" href=${fragmentOf(viewAddress('clients'))}>Clients</a></div>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       <ul class="cards" data-rows>${members.map((member) => card(app, member))}</ul>
       <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches over the last 10 minutes</span></h2></div>

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { keyed } from 'lit-html/directives/keyed.js';
+import { clientsPanel } from '../clients/clients-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { keyPanel } from '../editor/key-view.ts';
 import { newKeyPanel } from '../editor/new-key-view.ts';
@@ -33,10 +34,15 @@ const titles: Readonly<Record<View, string>> = {
   locks: 'Locks',
   fleet: 'Fleet',
   members: 'Members',
+  clients: 'Clients',
 };
 
 /** Maps each view that has no tab of its own to the tab that is highlighted for it. */
-const parentTabs: Readonly<Partial<Record<View, View>>> = { events: 'keys', leases: 'locks' };
+const parentTabs: Readonly<Partial<Record<View, View>>> = {
+  events: 'keys',
+  leases: 'locks',
+  clients: 'members',
+};
 
 const panels: Readonly<Record<View, (app: ConsoleState) => TemplateResult>> = {
   overview: overviewPanel,
@@ -47,6 +53,7 @@ const panels: Readonly<Record<View, (app: ConsoleState) => TemplateResult>> = {
   locks: locksPanel,
   fleet: fleetPanel,
   members: membersPanel,
+  clients: clientsPanel,
 };
 
 export function page(app: ConsoleState): TemplateResult {

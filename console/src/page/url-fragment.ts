@@ -14,6 +14,7 @@ export const views = [
   'jobs',
   'leases',
   'members',
+  'clients',
 ] as const;
 export type View = (typeof views)[number];
 

@@ -6,9 +6,11 @@ import {
   bytesFromWire,
   type ClientIdentity,
   type ClientInfo,
+  type ClusterWideResult,
   type MissingMember,
 } from '@lockstep/client/internal/protocol';
 import { printable, printableText } from './printable.ts';
+import type { JudgedReader } from './reader-status.ts';
 
 /** For example `billing.js on web-1, pid 812`. */
 export function programText({ program, host, pid, isBrowser }: ClientIdentity): string {
@@ -34,6 +36,22 @@ const missingTexts: Readonly<Record<MissingMember['reason'], string>> = {
   too_many: 'has too many clients to list them all',
 };
 
-export function missingMemberText({ name, reason }: MissingMember): string {
-  return `member ${printableText(name)} ${missingTexts[reason]}`;
+/** Returns a sentence for each place whose clients a result may lack. */
+export function blindSpotsOf({
+  missing,
+  isGateway,
+  gateways = 0,
+}: ClusterWideResult & { readonly gateways?: number }): string[] {
+  return [
+    ...missing.map(({ name, reason }) => `member ${printableText(name)} ${missingTexts[reason]}`),
+    ...(isGateway ? ['this endpoint is a gateway, which knows only its own clients'] : []),
+    ...(gateways > 0 ? ['a gateway watches the folder, and members cannot see its readers'] : []),
+  ];
+}
+
+export function readerStatusText({ status, staleReason, rejectedKeys = [] }: JudgedReader): string {
+  if (status === 'rejected')
+    return `rejects ${rejectedKeys.map(printableText).join(', ') || 'a key that you cannot read'}`;
+  if (staleReason === undefined) return status === 'current' ? 'up to date' : 'behind';
+  return `${status === 'current' ? 'stale' : 'behind'} (${staleReason})`;
 }

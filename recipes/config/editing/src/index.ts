@@ -1,5 +1,11 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
-export { missingMemberText, programText, requestText, watchesText } from './client-texts.ts';
+export {
+  blindSpotsOf,
+  programText,
+  readerStatusText,
+  requestText,
+  watchesText,
+} from './client-texts.ts';
 export {
   type Change,
   type Comparison,

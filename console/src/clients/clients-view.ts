@@ -1,0 +1,24 @@
+import { textFromBytes } from '@lockstep/client/internal/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import type { ConsoleState } from '../console-state.ts';
+import { countOf } from '../page/format.ts';
+import { clientViews } from './clients-model.ts';
+
+export function clientsPanel({ clients: model }: ConsoleState): TemplateResult {
+  const { clients } = model;
+  const table = clients && clientViews.now?.clientsTable(clients);
+  const fault = model.fault ?? clientViews.fault;
+  const total =
+    clients && table ? `${countOf(clients.count, 'connection')}, busiest first` : 'Loading…';
+  return html`
+    <section class="panel wide" aria-label="Clients">
+      <div class="bar"><h2>Clients <span class="quiet">${fault === undefined ? total : nothing}</span></h2></div>
+      ${fault === undefined ? table : html`<p class="fault">${fault}</p>`}
+    </section>`;
+}
+
+/** Shows the programs that read the open folder, if there are any. */
+export function folderReaders({ clients: { readers }, keys }: ConsoleState): unknown {
+  const isShown = readers?.readers.length && readers.folder === textFromBytes(keys.address.folder);
+  return isShown ? clientViews.now?.readersSection(readers) : nothing;
+}
