@@ -28,6 +28,8 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'lease.timeToLive': { id: '7' },
   'lease.list': {},
   'client.register': {},
+  'cluster.clients': {},
+  'cluster.readers': { folder: 'a/' },
   'cluster.members': {},
   'cluster.memberAdd': { peerAddress: '10.0.0.9:2380' },
   'cluster.memberRemove': { memberId: '7' },

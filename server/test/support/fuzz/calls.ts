@@ -96,6 +96,18 @@ export const samples: Samples = {
       handoff: true,
     },
   ],
+  'watch.report': [
+    {
+      readerId: 1,
+      folders: ['a/', 'b/'],
+      revision: 2,
+      seenRevision: 3,
+      staleReason: 'invalid',
+      rejectedKeys: ['a/x'],
+    },
+  ],
+  'cluster.clients': [{}, { limit: 2 }],
+  'cluster.readers': [{ folder: 'a/' }],
   'cluster.members': [{}, { linearizable: true }],
   'cluster.memberAdd': [{ peerAddress: '10.0.0.4:2380', learner: true }, { peerAddress: 'x' }],
   'cluster.memberRemove': [{ memberId: '42' }],

@@ -419,6 +419,8 @@ export function talkOf(parts: MessageParts): fc.Arbitrary<PeerFrame> {
       record({ clusterId: text, members: fc.array(lookedUp, { maxLength: 3 }) }),
     ),
     tagged('changeRequest', record({ number, text: fc.oneof(text, changeText) })),
+    tagged('question', record({ number, text })),
+    tagged('answer', record({ number, text })),
     tagged('changeReply', record({ number, text: fc.oneof(text, outcomeText) })),
     { weight: 2, arbitrary: tagged('snapshotBegin', record({ term, meta: metas(parts) })) },
     {
