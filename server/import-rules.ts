@@ -124,7 +124,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'config',
     files: ['server/src/config'],
-    modules: ['base', 'protocol'],
+    modules: ['base', 'protocol', 'editing'],
     libraries: ['zod', 'yaml'],
   },
   {

@@ -23,6 +23,5 @@ export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { noLeaderProblem } from './no-leader-message.ts';
 export { metricHeader, metricLabels, metricSample, metricValue } from './prometheus-text.ts';
 export { shellQuoted, singleQuoted } from './shell-quoted.ts';
-export { decodeTextFile } from './text-file.ts';
 export { intendedZone, TimeZone, type WallTime, whyMisleading } from './time-zones.ts';
 export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy-reasons.ts';

@@ -1,6 +1,7 @@
 /** Reads the YAML configuration file, which may use Lockstep's setting names or etcd's. */
-import { decodeTextFile, isObject, messageOf } from '@lockstep/client/internal/base';
+import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/internal/protocol';
+import { decodeTextFile } from '@lockstep/editing/text-file';
 import { ConfigError } from './config-error.ts';
 import type { EtcdGiven } from './etcd-settings.ts';
 import { type RawConfig, type SettingKey, settingKeys, settingName } from './settings.ts';

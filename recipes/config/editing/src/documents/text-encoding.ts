@@ -1,5 +1,6 @@
-import { decodeTextFile, messageOf } from '@lockstep/client/internal';
+import { messageOf } from '@lockstep/client/internal';
 import { DocumentError } from '@lockstep/config/internal';
+import { decodeTextFile } from '../text-file.ts';
 
 /** Decodes a UTF-8 file. @throws DocumentError */
 export function decode(bytes: Uint8Array): string {
