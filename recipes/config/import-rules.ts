@@ -35,6 +35,7 @@ export const modules: readonly ModuleRule[] = [
     files: ['recipes/config/editing/src'],
     modules: ['client', 'protocol', 'recipes/config'],
     libraries: [
+      '@exodus/bytes/encoding-lite.js',
       'jsonc-parser',
       'yaml',
       'ajv',

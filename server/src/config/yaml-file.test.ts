@@ -72,10 +72,19 @@ test('a file may have a UTF-8 byte order mark and any line endings', async () =>
   assert.deepEqual((await readYaml(bytes, where)).etcd, { name: 'a', 'data-dir': '/x' });
 });
 
+test('a file may be UTF-16 with a byte order mark', async () => {
+  const utf16 = Buffer.from('\ufeffname: ü\r\n', 'utf16le');
+  for (const bytes of [utf16, Buffer.from(utf16).swap16()])
+    assert.deepEqual((await readYaml(bytes, where)).etcd, { name: 'ü' });
+});
+
 test('a file in another encoding is rejected with the remedy', async () => {
-  const utf16 = ['\ufeffname: a\n', 'name: a\n'].map((text) => Buffer.from(text, 'utf16le'));
-  const swapped = utf16.map((bytes) => Buffer.from(bytes).swap16());
-  for (const bytes of [...utf16, ...swapped, Buffer.from('name: ü', 'latin1')]) {
+  const unmarked = Buffer.from('name: a\n', 'utf16le');
+  for (const bytes of [
+    unmarked,
+    Buffer.from(unmarked).swap16(),
+    Buffer.from('name: ü', 'latin1'),
+  ]) {
     await assert.rejects(readYaml(bytes, where), {
       name: 'ConfigError',
       message: /^member\.yaml is invalid: .*; save the file as UTF-8$/,

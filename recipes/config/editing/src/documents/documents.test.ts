@@ -186,16 +186,34 @@ test('a .env value that gains a line break is not said to be stored literally', 
   assert.match(notes[0], /stored as a line break.*: A \(line 1\)$/);
 });
 
-test('a UTF-16 file is rejected in every format, with or without a byte order mark', () => {
+const utf16Of = (text: string) => [
+  Buffer.from(text, 'utf16le'),
+  Buffer.from(text, 'utf16le').swap16(),
+];
+
+test('a UTF-16 file with a byte order mark reads like UTF-8 in every format', () => {
+  for (const [format, text] of [
+    ['json', '{\r\n\t"a": "Zürich 🔒"\r\n}\r\n'],
+    ['yaml', 'a: Zürich 🔒\r\n'],
+    ['env', 'A="Zürich 🔒"\r\n'],
+  ] as const) {
+    for (const bytes of utf16Of(`\ufeff${text}`))
+      assert.deepEqual(readDocument(bytes, format), readDocument(Buffer.from(text), format));
+  }
+});
+
+test('UTF-16 that is damaged or has no byte order mark is rejected in every format', () => {
   for (const [format, text] of [
     ['json', '{"a": "b"}'],
     ['yaml', 'a: b'],
     ['env', 'A=b'],
   ] as const) {
-    const little = [`\ufeff${text}`, text].map((one) => Buffer.from(one, 'utf16le'));
-    for (const bytes of [...little, ...little.map((one) => Buffer.from(one).swap16())]) {
-      assert.throws(() => readDocument(bytes, format), /; save the file as UTF-8$/);
-    }
+    const truncated = utf16Of(`\ufeff${text}`).map((bytes) => bytes.subarray(0, -1));
+    for (const bytes of [...truncated, ...utf16Of(`\ufeff${text}\ud800`)])
+      assert.throws(() => readDocument(bytes, format), /not valid UTF-16[LB]E.* as UTF-8$/);
+    const utf32 = Buffer.from(`\ufeff${text}`.replace(/./g, '$&\0'), 'utf16le');
+    for (const bytes of [...utf16Of(text), utf32])
+      assert.throws(() => readDocument(bytes, format), /NUL bytes; save the file as UTF-8$/);
   }
 });
 
@@ -227,7 +245,11 @@ test('what cannot be stored is refused with its line', () => {
     ],
     ['json', '\n```json\n{}\n```', /^line 2: remove the Markdown code fence/],
     ['json', '{"a": {"b": 1}, "a/b": 2}', /^two values map to the same key, a\/b$/],
-    ['json', Buffer.from('{\n"a": "\xfc"}', 'latin1'), /^it is not valid UTF-8; save the file/],
+    [
+      'json',
+      Buffer.from('{\n"a": "\xfc"}', 'latin1'),
+      /^it is not valid UTF-8, .*Latin-1.*; save the file/,
+    ],
     ['yaml', 'a: 1\nb: !Ref x', /^line 2: .*!Ref/],
     ['yaml', 'a: 1\n---\nb: 2', /^line 2: a second YAML document starts here/],
     ['yaml', 'a: .inf', /^line 1: \.inf cannot be represented in JSON/],

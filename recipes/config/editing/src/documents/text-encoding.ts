@@ -2,7 +2,7 @@ import { messageOf } from '@lockstep/client/internal';
 import { DocumentError } from '@lockstep/config/internal';
 import { decodeTextFile } from '../text-file.ts';
 
-/** Decodes a UTF-8 file. @throws DocumentError */
+/** Decodes a text file. @throws DocumentError */
 export function decode(bytes: Uint8Array): string {
   try {
     return decodeTextFile(bytes);
