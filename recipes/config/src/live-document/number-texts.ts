@@ -16,6 +16,7 @@ import {
   prefixesOf,
 } from '@lockstep/client/internal';
 import type { DocumentValue } from '../documents/document.ts';
+import { isInexact } from '../documents/inexact-numbers.ts';
 import { copyOf } from './plain-data.ts';
 
 type Validate<Value> = (input: unknown) => Validation<Value>;
@@ -137,16 +138,4 @@ function mapNumbers(text: string, jsonOf: (number: StoredNumber) => string): str
   };
   const document = parseStrictJson(text);
   return document === undefined ? text : jsonText(visit(document, []));
-}
-
-/** A fraction with more digits than a double has is still a number, unless it would become 0. */
-function isInexact(json: string): boolean {
-  const number = Number(json);
-  const isExtreme = number === 0 || Math.abs(number) > Number.MAX_SAFE_INTEGER;
-  return isExtreme && digitsOf(json) !== digitsOf(String(number));
-}
-
-/** Returns the significant digits, which are the same for `1.50e30` and `15e29`. */
-function digitsOf(number: string): string {
-  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/\.|e.*/gi, ''))?.[0] ?? '';
 }
