@@ -120,8 +120,8 @@ test('a number that is rounded for the schema causes one warning with its key', 
     return warnings.splice(0).map((one) => /number in (\S+), .*require a string/.exec(one)?.[1]);
   };
   for (const text of [
-    '9007199254740992',
-    '1000000000000000000000000',
+    '9007199254740991',
+    '1e24',
     '6.0220e123',
     '3.14159265358979323846',
     '"1234567890123456789"',
@@ -133,7 +133,7 @@ test('a number that is rounded for the schema causes one warning with its key', 
     ['app/commit', '12e4567'],
     ['app/db/shards', '[1, {"id": -9007199254740993}]'],
     ['app/owner', '{"user": {"id": 1234567890123456789}}'],
-    ['common/account', '1234567890123456789'],
+    ['common/account', '10000000000000000'],
   ])
     assert.deepEqual(await put(key, text), [key]);
   assert.deepEqual(await put('app/fine', '1'), []);

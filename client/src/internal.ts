@@ -32,7 +32,7 @@ export type { HoldOptions, LeaseHold } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';
 export { SharedSession } from './session/shared-session.ts';
 export { simulateThread } from './session/thread-access.ts';
-export { mayBeRounded, preserveNumbers, stringify } from './space/exact-numbers.ts';
+export { mayBeRounded } from './space/exact-numbers.ts';
 export * from './space/json-tree.ts';
 export * from './space/schema-issues.ts';
 export * from './space/standard-schema.ts';

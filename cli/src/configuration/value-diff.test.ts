@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changedLines, formatValue } from './value-diff.ts';
+import { changedItems, changedLines, formatValue } from './value-diff.ts';
 
 const text = (lines: readonly string[]): Buffer =>
   Buffer.from(lines.map((one) => `${one}\n`).join(''));
@@ -35,4 +35,12 @@ test('many, long or binary lines are not shown, and neither are lines of short t
   assert.equal(changedLines(text(many), text([...many, 'x'.repeat(101)])), undefined);
   assert.equal(changedLines(text(many), Buffer.from([0xff])), undefined);
   assert.equal(changedLines(text(['a']), text(['b'])), undefined);
+});
+
+test('a changed item keeps the digits of a long ID', () => {
+  const listOf = (id: string) => Buffer.from(`[${'1,'.repeat(100)}${id}]`);
+  assert.deepEqual(changedItems(listOf('76561198000000020'), listOf('76561198000000021')), [
+    '- [100] 76561198000000020',
+    '+ [100] 76561198000000021',
+  ]);
 });

@@ -1,5 +1,7 @@
+/// <reference lib="es2026.json" />
 import type { WatchEvent } from '@lockstep/client';
 import { describedFolder } from '@lockstep/client/internal/protocol';
+import { isInexact } from '@lockstep/config/internal';
 import { colorsOf, type Io, printable, printableText, textOf } from '../framework/index.ts';
 
 const charactersMax = 100;
@@ -108,7 +110,7 @@ export function changedItems(before: Uint8Array, after: Uint8Array): string[] | 
 
 function parseNested(value: Uint8Array): object | undefined {
   try {
-    const read: unknown = JSON.parse(textOf(value) ?? '');
+    const read: unknown = JSON.parse(textOf(value) ?? '', keepDigits);
     // `JSON.stringify` throws if the value is nested too deeply to compare.
     return isNested(read) && JSON.stringify(read) ? read : undefined;
   } catch {
@@ -116,8 +118,13 @@ function parseNested(value: Uint8Array): object | undefined {
   }
 }
 
+function keepDigits(_: string, value: unknown, context?: { source?: string }): unknown {
+  const json = String(context?.source);
+  return typeof value === 'number' && isInexact(json) ? JSON.rawJSON(json) : value;
+}
+
 function isNested(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+  return typeof value === 'object' && value !== null && !JSON.isRawJSON(value);
 }
 
 function* itemRows(old: unknown, recent: unknown, path: string): Generator<string> {

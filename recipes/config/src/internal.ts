@@ -2,6 +2,7 @@
 
 export * from './documents/assemble-document.ts';
 export * from './documents/document.ts';
+export { isInexact } from './documents/inexact-numbers.ts';
 export * from './documents/layered-defaults.ts';
 export { LayoutCache } from './documents/layout-cache.ts';
 export * from './documents/program-state-keys.ts';

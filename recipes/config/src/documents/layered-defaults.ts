@@ -4,6 +4,7 @@ import { isJsonObject, shellQuoted } from '@lockstep/client/internal';
 import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
 import { type Assembled, documentOf } from './assemble-document.ts';
 import { type DocumentObject, type DocumentValue, foldersAbove, type Values } from './document.ts';
+import { isInexact } from './inexact-numbers.ts';
 import type { LayoutCache } from './layout-cache.ts';
 import {
   changedKinds,
@@ -98,7 +99,9 @@ export function layeredDocument(
 }
 
 export function isChangedAsNumber(text: string): boolean {
-  return typeOf(valueIn(text)) === 'number' && String(Number(text)) !== text.trim();
+  if (typeOf(valueIn(text)) !== 'number') return false;
+  const json = text.trim();
+  return isInexact(json) || String(Number(json)) !== json;
 }
 
 export function documentByAge({ values, outer, createRevisionOf, layouts }: AgedLayer): Assembled {

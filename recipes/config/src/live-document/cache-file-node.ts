@@ -1,3 +1,4 @@
+/// <reference lib="es2026.json" />
 /**
  * A document's cache file, which holds one JSON object:
  *
@@ -12,7 +13,7 @@
 import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { WarningCode } from '@lockstep/client/internal';
-import { messageOf, preserveNumbers, stringify, warnWithCause } from '@lockstep/client/internal';
+import { messageOf, warnWithCause } from '@lockstep/client/internal';
 import type {
   CacheFile,
   OtherContent,
@@ -136,11 +137,10 @@ class LocalCacheFile implements CacheFile {
     if (JSON.stringify(folders) !== JSON.stringify(this.#folders))
       throw new Error('it was saved for another folder; give each document its own file');
     this.#writer.assume(text);
-    // Large numbers must keep their digits, because the documents may be written back.
-    const exact = preserveNumbers(text, JSON.parse(text));
+    const exact = JSON.parse(text, keepNumberText);
     const saved = {
-      document: String(stringify(exact.document).text),
-      emptied: isPlainObject(emptied) ? String(stringify(exact.emptied).text) : undefined,
+      document: JSON.stringify(exact.document),
+      emptied: isPlainObject(emptied) ? JSON.stringify(exact.emptied) : undefined,
       filled,
       store: isSavedKeys(store) ? store : undefined,
     };
@@ -154,6 +154,11 @@ class LocalCacheFile implements CacheFile {
     this.#isForeign = true;
     throw new Error('it is not a cache file, and will not be replaced; choose another path');
   }
+}
+
+/** A number's text decides its type: `1e16` is a number, but its 17 digits are a string. */
+function keepNumberText(_: string, value: unknown, context?: { source?: string }): unknown {
+  return typeof value === 'number' ? JSON.rawJSON(String(context?.source)) : value;
 }
 
 /** Returns whether the text is empty, or what a crash or a full disk may leave of a cache file. */

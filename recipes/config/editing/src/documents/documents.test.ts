@@ -304,3 +304,8 @@ test('a key is read as JSON exactly if a file with its text would be, without co
     { seed: 1, numRuns: 2_000 },
   );
 });
+
+test('a large YAML float is not stored in plain digits, which readers take for an ID', () => {
+  const text = '%YAML 1.2\n---\nfloat: +1.0e+16\nid: +10000000000000000\nsmall: +1.5e+3';
+  assert.deepEqual(pairs(text, 'yaml'), { float: '1e+16', id: '10000000000000000', small: '1500' });
+});

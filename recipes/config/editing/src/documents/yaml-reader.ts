@@ -3,6 +3,7 @@ import {
   DocumentError,
   type DocumentObject,
   type DocumentValue,
+  isInexact,
   isJsonNumber,
   isNumberWord,
   isSame,
@@ -183,9 +184,12 @@ class YamlReader {
     if (typeof value === 'string') return JSON.stringify(value);
     if (typeof value === 'boolean' || value === null) return String(value);
     if (isJsonNumber(source)) return source;
+    const json = String(value);
+    // In plain digits, a large float such as `+1.0e+16` would be read as an ID.
+    if (typeof value === 'number' && Number.isFinite(value))
+      return isInexact(json) ? value.toExponential() : json;
     // A document would turn a long `0x` address into a string of decimal digits.
-    const isAddress = /0x/i.test(source) && !Number.isSafeInteger(Number(value));
-    if (typeof value === 'bigint' ? !isAddress : Number.isFinite(value)) return String(value);
+    if (typeof value === 'bigint' && !(/0x/i.test(source) && isInexact(json))) return json;
     const why = 'cannot be represented in JSON; put it in quotes';
     throw new QuotingError(this.#lineOf(node), `${source} ${why}`, `the value ${why}`);
   }
