@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { warningsOf } from '../../../test/support/warnings.ts';
@@ -108,4 +109,70 @@ test('a value shares no field with the schema, even one that is named by a symbo
   const { open } = await startFolder(t, { limit: '1' });
   const document = await open({ schema: schema.transform((one) => ({ ...one, [shared]: {} })) });
   assert.deepEqual(document.value, { limit: 1 });
+});
+
+/** Starts an async listener whose calls last until the test finishes them. */
+async function startSlowListener(t) {
+  const { cluster, open, put } = await startFolder(t, { limit: '0' });
+  const live = await open({});
+  const calls = [];
+  const pending = [];
+  const unsubscribe = live.onChange((value, previous) => {
+    calls.push(`${previous.limit}>${value.limit}`);
+    pending.push(Promise.withResolvers());
+    return pending.at(-1).promise;
+  });
+  const change = async (...limits) => {
+    for (const limit of limits) await put({ limit: `${limit}` });
+  };
+  const finish = async (...indexes) => {
+    for (const at of indexes) {
+      pending[at].resolve();
+      await cluster.advance(100);
+    }
+  };
+  return { live, calls, pending, unsubscribe, change, finish };
+}
+
+for (const [name, limits, order, repeated] of [
+  ['calls finish in order', [1, 2], [0, 1], []],
+  ['an outdated call finishes last', [1, 2], [1, 0, 2], ['1>2']],
+  ['several outdated calls finish last', [1, 2, 3], [2, 1, 0, 3], ['1>3']],
+  ['the latest call is still running', [1, 2], [0], []],
+  ['the value has changed back', [1, 2, 1], [2, 1, 0], []],
+]) {
+  test(`an async listener gets ${repeated.length} extra calls if ${name}`, async (t) => {
+    const { calls, change, finish } = await startSlowListener(t);
+    await change(...limits);
+    assert.equal(calls.length, limits.length);
+    await finish(...order);
+    assert.deepEqual(calls.slice(limits.length), repeated);
+  });
+}
+
+test('an async listener is not called again after unsubscribing or closing', async (t) => {
+  for (const stop of [({ unsubscribe }) => unsubscribe(), ({ live }) => live.close()]) {
+    const listener = await startSlowListener(t);
+    await listener.change(1, 2);
+    stop(listener);
+    await listener.finish(1, 0);
+    assert.deepEqual(listener.calls, ['0>1', '1>2']);
+  }
+});
+
+test('an outdated call that rejects is repeated, and its rejection stays unhandled', async (t) => {
+  const { calls, pending, change, finish } = await startSlowListener(t);
+  await change(1, 2);
+  await finish(1);
+  // The test runner's own listener would fail the test.
+  const listeners = process.listeners('unhandledRejection');
+  process.removeAllListeners('unhandledRejection');
+  t.after(() => {
+    for (const listener of listeners) process.on('unhandledRejection', listener);
+  });
+  const unhandled = once(process, 'unhandledRejection');
+  const error = new Error('cannot connect');
+  pending[0].reject(error);
+  assert.equal((await unhandled)[0], error);
+  assert.deepEqual(calls, ['0>1', '1>2', '1>2']);
 });

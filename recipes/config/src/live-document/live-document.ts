@@ -286,6 +286,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
    * Calls `listener` shortly after `value` changes, with the new value and the previous one. Changes
    * that arrive together trigger a single call. Plain objects and arrays are compared by content,
    * and class instances from a transform by identity. Returns an unsubscribe function.
+   *
+   * Calls of an async listener may overlap. If the last one to settle had an outdated value, the
+   * listener is called again, with that value as `previous`. A rejection is left unhandled.
    */
   onChange(listener: (value: Value, previous: Value) => void): () => void {
     if (typeof listener !== 'function') throw misuse('onChange((value, previous) => { ... })');
@@ -294,13 +297,29 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       this.#tryRefresh();
       return this.#valid.current?.value as Value;
     };
+    let pendingCalls = 0;
+    let isSubscribed = true;
+    const call = (value: Value, previous: Value): void => {
+      const result: unknown = listener(value, previous);
+      // Other thenables are left alone, because `then` starts some of them, such as query builders.
+      if (!(result instanceof Promise)) return;
+      pendingCalls++;
+      // `finally` passes a rejection on, so that it stays unhandled.
+      void result.finally(() => {
+        if (--pendingCalls > 0 || !isSubscribed || this.#cache.isClosed) return;
+        if (!isSameData(seen, value)) call(seen, value);
+      });
+    };
     const unsubscribe = this.subscribe(() => {
       const previous = seen;
       seen = read();
-      if (!isSameData(seen, previous)) listener(seen, previous);
+      if (!isSameData(seen, previous)) call(seen, previous);
     });
     let seen = read();
-    return unsubscribe;
+    return () => {
+      isSubscribed = false;
+      unsubscribe();
+    };
   }
 
   /**
