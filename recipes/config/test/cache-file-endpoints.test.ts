@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { LiveDocument } from '@lockstep/config';
 import { z } from 'zod';
@@ -105,4 +106,18 @@ test("another store's file is no obstacle if the schema rejects it", async (t) =
   const production = await startFolder(t, { url: 'u' }, otherSeed);
   const schema = z.object({ url: z.string() });
   assert.deepEqual(await visit(production, ['prod:2379'], { schema }), [{ url: 'u' }, undefined]);
+});
+
+test("a copy of the same store's file gets a replica past a typo, and says why not during an outage", async (t) => {
+  const warnings = warningsOf(t);
+  const { staging, cacheFile } = await saveStaging(t);
+  const [one, two] = ['one', 'two'].map((name) => join(staging.directory, name, 'app.cache'));
+  for (const copy of [one, two]) cpSync(cacheFile, copy);
+  await staging.put({ skipPayment: 'maybe' });
+  const schema = z.object({ db: z.string(), skipPayment: z.boolean() });
+  const seen = await staging.visit({ schema, cacheFile: one });
+  assert.deepEqual(seen, { value: saved, staleReason: 'invalid' });
+  staging.cluster.members[0].kill();
+  await assert.rejects(staging.visit({ cacheFile: two }), { name: 'UnavailableError' });
+  assert.match(warnings.at(-1), /ignoring its cache file .*: it was saved in another directory/);
 });

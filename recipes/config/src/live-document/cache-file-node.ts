@@ -7,10 +7,19 @@
  * `document` is the last valid document, and `store` is a {@link SavedKeys}.
  * While a folder is empty, `document` keeps its old keys so that they can be restored, and another
  * field, `emptied`, has the document without them. `endpoints`, which files from 1.x lack, says
- * which store the file belongs to.
+ * which store the file belongs to. Environments may share an endpoint's name, so `inode`, which
+ * files from before 3.0 lack, identifies the file's directory and thereby reveals a copy.
  */
 
-import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { WarningCode } from '@lockstep/client/internal';
 import { messageOf, warnWithCause } from '@lockstep/client/internal';
@@ -21,7 +30,7 @@ import type {
   SavedKeys,
   ValidDocument,
 } from './cache-file.ts';
-import { CacheFileWriter } from './cache-file-writer-node.ts';
+import { CacheFileWriter, type Update } from './cache-file-writer-node.ts';
 import { isPlainObject } from './plain-data.ts';
 
 const opening = '{"folders":';
@@ -47,6 +56,9 @@ class LocalCacheFile implements CacheFile {
   #documents: Omit<SavedDocument, 'store'> | undefined;
   /** The content of the latest update apart from its revision, and that revision. */
   #latest: { readonly state: string; readonly revision: number } | undefined;
+  /** The latest update, without the fields that say where the file belongs. */
+  #update: Update | undefined;
+  #inode: string | undefined;
   /** True from a warning until the next successful write. */
   #hasWarned = false;
 
@@ -57,6 +69,7 @@ class LocalCacheFile implements CacheFile {
     this.#writer = new CacheFileWriter(path, {
       written: () => {
         this.#hasWarned = false;
+        this.#followDirectory();
       },
       failed: (error, isFinal) =>
         this.ignore(new Error(`it cannot be updated: ${messageOf(error)}`), isFinal),
@@ -77,7 +90,7 @@ class LocalCacheFile implements CacheFile {
 
   ignoreOther({ mayReplace }: { readonly mayReplace: boolean }): void {
     if (this.other === undefined) return;
-    this.ignore(new Error(`it was saved for the store at ${this.other.address}`));
+    this.ignore(new Error(`it was saved ${this.other.origin}`));
     if (mayReplace) this.other = undefined;
   }
 
@@ -105,12 +118,13 @@ class LocalCacheFile implements CacheFile {
     // A put that changes no value must not cause a write.
     if (state !== this.#latest?.state || revision < this.#latest.revision)
       this.#latest = { state, revision };
-    const endpoints = JSON.stringify(this.#endpoints);
-    const content = `${state},"revision":${this.#latest.revision}},"endpoints":${endpoints}}\n`;
+    const content = `${state},"revision":${this.#latest.revision}}`;
     // Another release that shares the file may accept the folder, and so have a newer document.
     const hasOtherDocument = (text: string): boolean =>
       text.startsWith(opening) && !text.startsWith(documents);
-    this.#writer.write({ content, yieldsTo: valid === undefined ? hasOtherDocument : undefined });
+    if (this.#update === undefined) this.#inode = directoryInode(this.path);
+    this.#update = { content, yieldsTo: valid === undefined ? hasOtherDocument : undefined };
+    this.#write(this.#update);
   }
 
   close(): void {
@@ -121,13 +135,29 @@ class LocalCacheFile implements CacheFile {
     return this.#writer.settled();
   }
 
+  #write({ content, yieldsTo }: Update): void {
+    const origin = JSON.stringify({ endpoints: this.#endpoints, inode: this.#inode }).slice(1);
+    this.#writer.write({ content: `${content},${origin}\n`, yieldsTo });
+  }
+
+  /**
+   * Saves again if the directory has been recreated. This runs after a write rather than before, so
+   * that a volume that hangs doesn't block the event loop.
+   */
+  #followDirectory(): void {
+    const inode = directoryInode(this.path);
+    if (inode === undefined || inode === this.#inode || this.#update === undefined) return;
+    this.#inode = inode;
+    this.#write(this.#update);
+  }
+
   #read(): SavedDocument | undefined {
     const directory = dirname(this.path);
     const stats = statSync(this.path, { throwIfNoEntry: false });
     if (stats?.isFile() === false) return this.#leaveAlone();
     const text = stats && readFileSync(this.path, 'utf8');
     const content = text === undefined ? undefined : objectIn(text);
-    const { folders, filled, document, emptied, store, endpoints } = content ?? {};
+    const { folders, filled, document, emptied, store, endpoints, inode } = content ?? {};
     if (text !== undefined && folders === undefined && !isRemnant(text)) return this.#leaveAlone();
     // A file that cannot be updated may hold settings of any age.
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -144,15 +174,30 @@ class LocalCacheFile implements CacheFile {
       filled,
       store: isSavedKeys(store) ? store : undefined,
     };
-    if (!Array.isArray(endpoints) || this.#endpoints.some((one) => endpoints.includes(one)))
-      return saved;
-    this.other = { saved, address: endpoints.join(', ') };
+    if (!Array.isArray(endpoints)) return saved;
+    const isCopy = inode !== undefined && inode !== directoryInode(this.path);
+    if (!isCopy && this.#endpoints.some((one) => endpoints.includes(one))) return saved;
+    const origin = `for the store at ${endpoints.join(', ')}`;
+    this.other = { saved, origin: isCopy ? `in another directory, ${origin}` : origin };
     return undefined;
   }
 
   #leaveAlone(): never {
     this.#isForeign = true;
     throw new Error('it is not a cache file, and will not be replaced; choose another path');
+  }
+}
+
+/**
+ * Returns the inode of the directory that holds the file, or its target if it is a symbolic link.
+ * The device number and birth time would be stricter, but they change when a container restarts.
+ */
+function directoryInode(path: string): string | undefined {
+  try {
+    const directory = dirname(existsSync(path) ? realpathSync(path) : path);
+    return String(statSync(directory, { bigint: true }).ino);
+  } catch {
+    return undefined;
   }
 }
 

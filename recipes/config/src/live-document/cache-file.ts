@@ -3,9 +3,12 @@ export interface CacheFile {
   readonly path: string;
   /** What the file held when it was opened. Undefined if it didn't exist or is unusable. */
   readonly saved: SavedDocument | undefined;
-  /** What it held instead, if a client with other endpoints saved it. Blocks saving while set. */
+  /**
+   * What it held instead, if it was saved for other endpoints or in another directory. Blocks saving
+   * while set.
+   */
   readonly other: OtherContent | undefined;
-  /** Makes that content the `saved` one, because only the store's address has changed. */
+  /** Makes that content the `saved` one, because it proved to be this store's. */
   acceptOther(): void;
   /** Warns that the other content is not being used, and lets `save` replace it if allowed. */
   ignoreOther(options: { readonly mayReplace: boolean }): void;
@@ -24,8 +27,8 @@ export interface CacheFile {
 
 export interface OtherContent {
   readonly saved: SavedDocument;
-  /** The endpoints that it was saved for. */
-  readonly address: string;
+  /** Where it was saved, as a phrase for messages. */
+  readonly origin: string;
 }
 
 export interface ValidDocument {

@@ -196,7 +196,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const partialFolder = cache.revision > 0 ? incomplete() : undefined;
       if (partialFolder !== undefined)
         throw invalid(
-          `"${partialFolder}" lacks keys that ${file?.path} saved for the store at ${file?.other?.address}; if that store has moved, import your settings, and otherwise delete the file`,
+          `"${partialFolder}" lacks keys that ${file?.path} saved ${file?.other?.origin}; if that store has moved, import your settings, and otherwise delete the file`,
         );
       file?.ignoreOther({ mayReplace: cache.revision > 0 });
       // After a start without the store, keep the file for as long as it may be the only copy.

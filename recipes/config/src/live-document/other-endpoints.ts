@@ -1,6 +1,6 @@
 /**
- * Decides about a cache file that was saved for other endpoints. Another environment's file looks
- * exactly like the only copy of a store that was rebuilt at a new address.
+ * Decides about a cache file that was saved for other endpoints or in another directory. Another
+ * environment's file looks exactly like the only copy of a store that was rebuilt at a new address.
  */
 
 import type { Client, LiveCache } from '@lockstep/client';
