@@ -142,3 +142,13 @@ test('a schema and its values change in one step, which one command undoes', asy
   await run('revert', 'a/', '--change', '3', '--yes');
   assertPrints(await run('schema', 'get', 'a'), '{"required": ["old"]}\n');
 });
+
+test('a schema and a file to import may be UTF-16', async (t) => {
+  const { file, run } = await start(t);
+  const utf16 = (name: string, text: string) => file(name, Buffer.from(`\ufeff${text}`, 'utf16le'));
+  const schema = '{"required": ["Zürich"]}';
+  assert.equal((await run('schema', 'set', 'app/', utf16('schema.json', schema))).exitCode, 0);
+  assertPrints(await run('schema', 'get', 'app/'), `${schema}\n`);
+  assert.equal((await run('import', utf16('a.yaml', 'Zürich: 1'), 'app/', '--yes')).exitCode, 0);
+  assertPrints(await run('export', 'app/'), '{\n  "Zürich": 1\n}\n');
+});
