@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { lockstep } from '../../test/support/command.ts';
+import { openApis } from '../../test/support/members/apis.ts';
 import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { enforcePermissions } from '../../test/support/members/secured-apis.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 async function start(t: TestContext) {
@@ -151,4 +153,25 @@ test('a schema and a file to import may be UTF-16', async (t) => {
   assertPrints(await run('schema', 'get', 'app/'), `${schema}\n`);
   assert.equal((await run('import', utf16('a.yaml', 'Zürich: 1'), 'app/', '--yes')).exitCode, 0);
   assertPrints(await run('export', 'app/'), '{\n  "Zürich": 1\n}\n');
+});
+
+test('import checks the schema for a user whose only permission is the folder', async (t) => {
+  const { apis, store } = await openApis(t);
+  const run = (line: string, input = '') =>
+    lockstep(line.split(' '), { input, env: { LOCKSTEP_ENDPOINTS: apis.address } });
+  const blocked = { type: 'object', additionalProperties: { type: 'boolean' } };
+  const schema = JSON.stringify({ properties: { blocked }, required: ['blocked'] });
+  await run('import - app/ --format=json --yes', '{"port": 1, "blocked": {"eve": true}}');
+  await run('put .lockstep-schema/app/', schema);
+  await run('user add ada:ada');
+  await run('role add app');
+  await run('role grant-permission app readwrite app/ --prefix');
+  await run('user grant-role ada app');
+  enforcePermissions(store);
+  const { exitCode, stderr } = await run(
+    'import - app/ --format=json --delete --yes --user ada:ada',
+    '{"port": 2}',
+  );
+  assert.match(stderr, /schema validation failed for app\/: .*blocked/);
+  assert.equal(exitCode, 1);
 });

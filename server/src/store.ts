@@ -526,6 +526,8 @@ export interface Store {
   checksPuts(): boolean;
   /** Returns the users and roles in the applied state of this member. */
   auth(): AuthView;
+  /** Returns whether the cluster version lets users read the schemas of their own folders. */
+  grantsOwnSchemas(): boolean;
   /** Calls back when {@link auth} has changed. The returned function removes the callback. */
   onAuthChange(changed: () => void): () => void;
   /**

@@ -40,7 +40,8 @@ A store can hold up to 1,000 schemas of up to 64 KiB each. A prefix with a schem
 validating a write to 2 seconds and 256 MiB. A pattern with nested quantifiers, such as (a+)+, can
 exceed the time limit. If the member is too busy to finish validating, the client retries the write.
 
-Schemas are stored under .lockstep-schema/. You need read access to that prefix to get or list them.`,
+Schemas are stored under .lockstep-schema/. You need read access to that prefix to list them. Anyone
+who may read and write a whole folder can get its schema.`,
       examples: `
 echo '{"additionalProperties": {"type": "boolean"}}' > flags.schema.json
 lockstep schema set flags/ flags.schema.json

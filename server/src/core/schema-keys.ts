@@ -8,7 +8,7 @@ import type {
   schemaKeyStart as protocolStart,
 } from '@lockstep/client/internal/protocol';
 import { spanOf } from './key-spans.ts';
-import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
+import type { AuthPermissions, KeyRange, TxnOperation, TxnRequest } from './model.ts';
 
 export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
 
@@ -42,6 +42,24 @@ export function canHaveSchema(prefix: string): boolean {
   return (
     prefix.endsWith('/') && prefix.length <= prefixLengthMax && schemaPrefixOf(prefix) === undefined
   );
+}
+
+/**
+ * Returns whether the range holds only the schemas of a folder, and of its subfolders, that the user
+ * may read and write completely. Such a user may read them, so that an import can check them.
+ */
+export function isOwnSchemaRange(permissions: AuthPermissions, range: KeyRange): boolean {
+  const path = schemaPrefixOf(range.key);
+  const { end } = spanOf(range);
+  if (path === undefined || end === undefined) return false;
+  // A later page of a scan starts in the middle of the folder, so try each enclosing one.
+  for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1)) {
+    const prefix = path.slice(0, at + 1);
+    if (!canHaveSchema(prefix) || end > folderRange(schemaKeyStart + prefix).rangeEnd) break;
+    const folder = folderRange(prefix);
+    if (permissions.permits('read', folder) && permissions.permits('write', folder)) return true;
+  }
+  return false;
 }
 
 /**

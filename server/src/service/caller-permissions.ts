@@ -1,4 +1,5 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
+import { isOwnSchemaRange } from '../core/schema-keys.ts';
 import type { AuthPermissions, AuthView, Store } from '../store.ts';
 import type { Caller, Permission } from './caller.ts';
 
@@ -43,7 +44,7 @@ export class AccessControl {
     return {
       name: user,
       identity,
-      permits: permissionsOf(view, user),
+      permits: permissionsOf(this.#store, view, user),
       authInfo: { user, authRevision: view.revision },
     };
   }
@@ -53,7 +54,11 @@ function withoutPermissions({ name, identity }: Caller): Caller {
   return { name, identity, permits: undefined };
 }
 
-function permissionsOf(view: AuthView, user: string): (permission: Permission) => boolean {
+function permissionsOf(
+  store: Store,
+  view: AuthView,
+  user: string,
+): (permission: Permission) => boolean {
   const permissions: AuthPermissions = view.permissionsOf(user);
   return ({ action, range }) => {
     if (permissions.isRoot) return true;
@@ -62,6 +67,8 @@ function permissionsOf(view: AuthView, user: string): (permission: Permission) =
       if (view.user(user) === undefined) throw new RequestError('user_not_found');
       return false;
     }
-    return range !== undefined && permissions.permits(action, range);
+    if (range === undefined) return false;
+    if (permissions.permits(action, range)) return true;
+    return action === 'read' && store.grantsOwnSchemas() && isOwnSchemaRange(permissions, range);
   };
 }

@@ -226,6 +226,51 @@ test('a user who may write the keys is checked, and cannot change their schema',
   await assert.rejects(ada.delete(schemaKey), { code: 'permission_denied' });
 });
 
+const isPermitted = (call: PromiseLike<unknown>) =>
+  call.then(
+    () => true,
+    ({ code }) => assert.equal(code, 'permission_denied') ?? false,
+  );
+
+for (const [permissions, mayRead] of [
+  [{ 'app/': 'readwrite' }, true],
+  [{ 'app/': 'read' }, false],
+  [{ 'app/': 'write' }, false],
+  [{ 'app/team/': 'readwrite' }, false],
+  [{ 'app/': 'read', 'app/team/': 'readwrite' }, false],
+  [{ 'app/': 'write', 'app/team/': 'readwrite' }, false],
+  [{ 'ap/': 'readwrite', 'apps/': 'readwrite' }, false],
+]) {
+  test(`[W-69] a user with ${JSON.stringify(permissions)} ${mayRead ? 'can' : 'cannot'} read the schema for app/`, async (t) => {
+    const ada = await withUser(t, {}, permissions);
+    for (const read of [
+      () => ada.get(schemaKey),
+      () => ada.range({ prefix: schemaKey }),
+      () => ada.txn({ success: [op.get(schemaKey)] }),
+      () => ada.txn({ compare: [compare.modRevision(schemaKey, '>', 0)] }),
+    ])
+      assert.equal(await isPermitted(read()), mayRead, `${read}`);
+  });
+}
+
+test("[W-69] a folder's user can read no other schema, and write none", async (t) => {
+  const ada = await withUser(t, {}, { 'app/team/': 'readwrite' });
+  const own = `${schemaKey}team/`;
+  for (const [call, expected] of [
+    [() => ada.get(own), true],
+    [() => ada.get(`${own}web/`), true],
+    [() => ada.range({ key: `${own}web/\0`, rangeEnd: `${schemaKey}team0` }), true],
+    [() => ada.range({ key: own, rangeEnd: `${schemaKey}team1` }), false],
+    [() => ada.range({ key: own, rangeEnd: '\0' }), false],
+    [() => ada.range({ prefix: `${schemaKey}team` }), false],
+    [() => ada.range({ prefix: '.lockstep-schema/' }), false],
+    [() => ada.get(`${schemaKey}hr/`), false],
+    [() => ada.put(own, '{}'), false],
+    [() => ada.delete(own), false],
+  ])
+    assert.equal(await isPermitted(call()), expected, `${call}`);
+});
+
 test('setting a schema needs permission to read its whole prefix', async (t) => {
   const ada = await withUser(t, {}, { '.lockstep-schema/': 'write', 'app/team/': 'read' });
   const denied = {

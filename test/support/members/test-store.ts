@@ -6,6 +6,7 @@ import {
   type WatchEndReason,
 } from '@lockstep/client/internal/protocol';
 import { resolveConfig } from '../../../server/src/config/config.ts';
+import { type Build, thisBuild } from '../../../server/src/core/cluster/cluster-version.ts';
 import type { Command } from '../../../server/src/core/commands/command.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
 import { Machine } from '../../../server/src/core/state-machine.ts';
@@ -51,9 +52,9 @@ export class TestStore extends MemberStore {
   /** Lets 10 ms pass. */
   readonly tick: () => void;
 
-  constructor() {
+  constructor(build: Build = thisBuild) {
     const clock = new StoppedClock();
-    const member = startMember(clock);
+    const member = startMember(clock, build);
     super(member);
     this.#member = member;
     this.#propose = member.propose.bind(member);
@@ -252,8 +253,8 @@ const events: MemberEvents = {
   },
 };
 
-function startMember(clock: StoppedClock): Member {
-  const machine = new Machine([{ ...identity, ...addresses }]);
+function startMember(clock: StoppedClock, build: Build): Member {
+  const machine = new Machine([{ ...identity, ...addresses }], build);
   machine.raiseClusterVersion(machine.build.versions.highest);
   const recovered: Recovered = {
     identity,

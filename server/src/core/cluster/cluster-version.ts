@@ -68,6 +68,9 @@ export const largeValuesSince = 6;
 /** From this version, advancing the revision archives the history instead of discarding it. */
 export const advanceArchivesSince = 7;
 
+/** From this version, whoever may read and write a whole folder may read its schema. */
+export const ownSchemasSince = 8;
+
 /** Introduced range deletes that keep queue entries. */
 export const keptEntriesSince = 8;
 
