@@ -1,5 +1,5 @@
 import { render } from 'lit-html';
-import { clientViews } from './clients/clients-model.ts';
+import { clientLists } from './clients/clients-view.ts';
 import { ConsoleState, connect, fleetBoard } from './console-state.ts';
 import { editingLibrary } from './editor/schema-check.ts';
 import { recipes } from './locks/lock-state.ts';
@@ -72,7 +72,7 @@ function preloadForFailover(): void {
       fleetBoard,
       fleetView,
       editingLibrary,
-      clientViews,
+      clientLists,
     ])
       part.load().catch(() => {});
   }, 1_000);

@@ -4,9 +4,6 @@ import type { ClientsResult, ReadersResult } from '@lockstep/client/internal/pro
 import type { JudgedReader } from '@lockstep/editing';
 import { editingLibrary } from '../editor/schema-check.ts';
 import { failureText } from '../page/format.ts';
-import { LazyModule } from '../page/lazy-module.ts';
-
-export const clientViews = new LazyModule(() => import('./client-views.ts'));
 
 const clientsShown = 200;
 const intervalMs = 4_000;

@@ -2,12 +2,14 @@ import { textFromBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
 import { countOf } from '../page/format.ts';
-import { clientViews } from './clients-model.ts';
+import { LazyModule } from '../page/lazy-module.ts';
+
+export const clientLists = new LazyModule(() => import('./client-lists.ts'));
 
 export function clientsPanel({ clients: model }: ConsoleState): TemplateResult {
   const { clients } = model;
-  const table = clients && clientViews.now?.clientsTable(clients);
-  const fault = model.fault ?? clientViews.fault;
+  const table = clients && clientLists.now?.clientsTable(clients);
+  const fault = model.fault ?? clientLists.fault;
   const total =
     clients && table ? `${countOf(clients.count, 'connection')}, busiest first` : 'Loading…';
   return html`
@@ -20,5 +22,5 @@ export function clientsPanel({ clients: model }: ConsoleState): TemplateResult {
 /** Shows the programs that read the open folder, if there are any. */
 export function folderReaders({ clients: { readers }, keys }: ConsoleState): unknown {
   const isShown = readers?.readers.length && readers.folder === textFromBytes(keys.address.folder);
-  return isShown ? clientViews.now?.readersSection(readers) : nothing;
+  return isShown ? clientLists.now?.readersSection(readers) : nothing;
 }
