@@ -13,6 +13,7 @@ import {
   epochsVersionMin,
   leaseUserSince,
   longCommandsSince,
+  ownSchemasSince,
   perUserEvictionSince,
   promotionsSince,
   schemasSince,
@@ -217,7 +218,8 @@ export class Machine {
     const known = this.replies.begin(once, index, user);
     if (known.outcome === 'replay') {
       const { revision } = known;
-      if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: noEvents };
+      if (mayRead(this.auth.state, envelope, known.reply, this.#clusterVersion >= ownSchemasSince))
+        return { ...known, events: noEvents };
       return { reply: { type: 'refused', code: 'reply_evicted', revision }, events: noEvents };
     }
     if (known.outcome === 'refused') {

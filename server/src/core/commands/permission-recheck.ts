@@ -7,6 +7,7 @@ import type { AuthState } from '../auth/auth-state.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
 import { pairsIn } from '../messages/reply-pairs.ts';
 import { noLease, type TxnRequest } from '../model.ts';
+import { isOwnSchemaRange } from '../schema-keys.ts';
 import type { Command, Envelope } from './command.ts';
 import type { Reply } from './reply.ts';
 
@@ -59,12 +60,21 @@ export function leaseRefusal(
 }
 
 /** Returns whether the user may still read the keys in a recorded reply. */
-export function mayRead(auth: AuthState, { authInfo }: Envelope, reply: Reply): boolean {
+export function mayRead(
+  auth: AuthState,
+  { authInfo }: Envelope,
+  reply: Reply,
+  grantsOwnSchemas = false,
+): boolean {
   if (!auth.enabled || authInfo === undefined) return true;
   const permissions = auth.permissionsOf(authInfo.user);
-  return pairsIn(reply).every(({ key }) =>
-    permissions.permits('read', { key, rangeEnd: noRangeEnd }),
-  );
+  return pairsIn(reply).every(({ key }) => {
+    const range = { key, rangeEnd: noRangeEnd };
+    return (
+      permissions.permits('read', range) ||
+      (grantsOwnSchemas && isOwnSchemaRange(permissions, range))
+    );
+  });
 }
 
 const noRangeEnd = '' as ByteString;
