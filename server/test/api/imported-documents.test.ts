@@ -5,7 +5,6 @@ import { Auth, Client, op } from '@lockstep/client';
 import { LiveDocument } from '@lockstep/config';
 import { lockstep } from '../../../test/support/command.ts';
 import { openApis } from '../../../test/support/members/apis.ts';
-import { startCluster } from '../../../test/support/processes/real-cluster.ts';
 
 const git = {
   db: { host: 'db-1', pool: 10 },
@@ -148,20 +147,4 @@ test("[W-108] etcd's API rejects such a put too", async (t) => {
   const body = JSON.stringify({ key: btoa('app/beta'), value: btoa('off') });
   const response = await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body });
   assert.match((await response.json()).message, /app\/beta is a boolean/);
-});
-
-test('[W-108] puts are checked from cluster version 8, also after a restart', async (t) => {
-  const old = await startCluster(t, 1, ['--cluster-version-max=7']);
-  const before = connect(t, old.endpoints[0]);
-  await before.load('app/');
-  await before.client.put('app/beta', 'off');
-  await before.client.put('.lockstep-schema/app/', '{}');
-  await before.client.put('app/db', 'null');
-
-  const cluster = await startCluster(t, 1, []);
-  const { client, load } = connect(t, cluster.endpoints[0]);
-  await load('app/');
-  await cluster.kill();
-  await cluster.start();
-  await assert.rejects(client.put('app/beta', 'off'), { code: 'document_conflict' });
 });

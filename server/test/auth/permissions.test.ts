@@ -95,6 +95,7 @@ describe('[W-100] while auth is enabled', () => {
     }
     assert.deepEqual(denied, [
       'kv.compact',
+      'cluster.clients',
       'cluster.memberAdd',
       'cluster.memberRemove',
       'cluster.memberUpdate',

@@ -12,6 +12,7 @@ import { Machine } from '../state-machine.ts';
 import { MachineRestorer } from '../state-restorer.ts';
 import type { Command } from './command.ts';
 import { encodeCommand } from './command-codec.ts';
+import { mayRead } from './permission-recheck.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const put = (key: string, lease = noLease): PutRequest => ({
@@ -217,4 +218,20 @@ test('a recorded reply is not returned to a user who may no longer read its keys
     code: string;
   };
   assert.deepEqual([type, code], ['refused', 'reply_evicted']);
+});
+
+test("a recorded reply may hold the schema of the user's own folder", () => {
+  const rig = new Rig().enableAuth();
+  const range = { key: bytes('a/'), rangeEnd: bytes('a0') };
+  const permission = { kind: 'readwrite', ...range } as const;
+  rig.runAs('root', change({ action: 'roleGrantPermission', role: 'as', permission }));
+  const envelope = { authInfo: { user: 'ada' } };
+  const mayReadSchemaOf = (folder: string, grantsOwnSchemas: boolean): boolean => {
+    const reply = { type: 'put', prevKv: { key: bytes(`.lockstep-schema/${folder}`) } };
+    return mayRead(rig.machine.auth.state, envelope, reply, grantsOwnSchemas);
+  };
+  assert.deepEqual(
+    [mayReadSchemaOf('a/', true), mayReadSchemaOf('a/', false), mayReadSchemaOf('z/', true)],
+    [true, false, false],
+  );
 });

@@ -5,10 +5,10 @@ import { clientsOf } from '@lockstep/client/internal';
 import { LiveDocument } from '@lockstep/config';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import { lockstep } from '../../test/support/command.ts';
-import { openApis } from '../../test/support/members/apis.ts';
-import { until } from '../../test/support/processes/processes.ts';
-import { warningsOf } from '../../test/support/warnings.ts';
+import { lockstep } from '../../support/command.ts';
+import { openApis } from '../../support/members/apis.ts';
+import { until } from '../../support/processes/processes.ts';
+import { warningsOf } from '../../support/warnings.ts';
 
 const schema = z.object({ db: z.object({ pool: z.number().max(50) }), limit: z.number().max(9) });
 
@@ -54,7 +54,7 @@ test('--wait is unconfirmed without readers, and succeeds once they have the cha
     assert.match(text, /2 of 2 readers up to date/);
   }
   assert.match((await run('readers app')).text, /app\/db\/ +\d+ +up to date\n2 readers checked/);
-  assert.match((await run('clients')).text, /^PROGRAM.*\nreaders\.test\.ts on .*, pid \d+ /);
+  assert.match((await run('clients')).text, /^PROGRAM.*\nimport-wait\.test\.ts on .*, pid \d+ /);
 });
 
 test('a rejected import fails each time, until the printed command undoes it', async (t) => {
@@ -64,7 +64,7 @@ test('a rejected import fails each time, until the printed command undoes it', a
   for (let count = 0; count < 2; count++) {
     const { exitCode, text } = await load({ db: { pool: 99 }, limit: 1 });
     assert.equal(exitCode, 5, text);
-    assert.match(text, /1 reader rejected app\/db\/pool:\n {2}readers\.test\.ts on /);
+    assert.match(text, /1 reader rejected app\/db\/pool:\n {2}import-wait\.test\.ts on /);
     commands.add(/To undo th.*: lockstep (.*)/.exec(text)[1]);
   }
   assert.match((await run('readers app')).text, /rejects app\/db\/pool/);

@@ -6,9 +6,9 @@ import { clientsOf, readersOf } from '@lockstep/client/internal';
 import { LiveDocument } from '@lockstep/config';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import { openApis } from '../../../test/support/members/apis.ts';
-import { until } from '../../../test/support/processes/processes.ts';
-import { warningsOf } from '../../../test/support/warnings.ts';
+import { openApis } from '../../support/members/apis.ts';
+import { until } from '../../support/processes/processes.ts';
+import { warningsOf } from '../../support/warnings.ts';
 
 async function start(t: TestContext) {
   const { apis } = await openApis(t);
