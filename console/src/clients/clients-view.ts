@@ -19,7 +19,10 @@ export function clientsPanel({ clients: model }: ConsoleState): TemplateResult {
     </section>`;
 }
 
-/** Shows the programs that read the open folder, if there are any. */
+/**
+ * Shows the programs that read the open folder, if there are any. It belongs below the keys, so
+ * that no row moves under the pointer when it appears.
+ */
 export function folderReaders({ clients: { readers }, keys }: ConsoleState): unknown {
   const isShown = readers?.readers.length && readers.folder === textFromBytes(keys.address.folder);
   return isShown ? clientLists.now?.readersSection(readers) : nothing;

@@ -40,9 +40,9 @@ export function listPanel(app: ConsoleState): TemplateResult {
         ${search.isEmpty ? html`${breadcrumbs(app)}${schemaTag(app)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(app, folder, mayWrite)}` : searchScope(app)}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
-      ${folderReaders(app)}
       ${subfolders(app)}
       ${table(app)}
+      ${folderReaders(app)}
       ${footer(app)}
     </section>`;
 }

@@ -84,6 +84,10 @@ export class ClientConnection {
     this.#isBrowser = headers.origin !== undefined;
   }
 
+  get isBrowser(): boolean {
+    return this.#isBrowser;
+  }
+
   /** Every gRPC library names itself, but Lockstep's gateways don't. */
   get mayBeGateway(): boolean {
     return this.#api === 'grpc' && this.#program.program === undefined;

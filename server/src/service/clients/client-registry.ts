@@ -84,10 +84,13 @@ export class ClientRegistry {
     const answer = new BoundedList<ReaderInfo>();
     const isReader = ({ folders }: WatchReportParams): boolean =>
       folders.some((one) => one.startsWith(folder) || folder.startsWith(one));
-    await this.#visit(this.readers.all(), ([connection, report]) => {
-      if (answer.isComplete && isReader(report))
-        answer.add({ ...connection.identity(member), ...report });
-    });
+    // Programs come first, so that a page's visitors can't crowd them out.
+    for (const isBrowser of [false, true]) {
+      await this.#visit(this.readers.all(), ([connection, report]) => {
+        if (answer.isComplete && connection.isBrowser === isBrowser && isReader(report))
+          answer.add({ ...connection.identity(member), ...report });
+      });
+    }
     const range = rangeOfFolder(folder);
     let gateways = 0;
     await this.#visit([...this.#connections.values()], (connection) => {
