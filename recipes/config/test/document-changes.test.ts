@@ -176,3 +176,15 @@ test('an outdated call that rejects is repeated, and its rejection stays unhandl
   assert.equal((await unhandled)[0], error);
   assert.deepEqual(calls, ['0>1', '1>2', '1>2']);
 });
+
+test('a rejection that the program handles stays handled, if no calls overlap', async (t) => {
+  const { calls, pending, change } = await startSlowListener(t);
+  for (const limit of [1, 2, 3]) {
+    await change(limit);
+    const { promise, reject } = pending.at(-1);
+    reject(new Error('cannot connect'));
+    await assert.rejects(promise);
+  }
+  // An unhandled rejection would fail this test.
+  assert.deepEqual(calls, ['0>1', '1>2', '2>3']);
+});

@@ -20,6 +20,7 @@ import type { CacheFile } from './cache-file.ts';
 import { DocumentWarnings } from './document-warnings.ts';
 import { EmptiedFolders } from './emptied-folders.ts';
 import { type FollowedFolders, followFolders } from './folder-watch.ts';
+import { withLatestWinning } from './latest-wins.ts';
 import { LostKeys, valuesAmong } from './lost-keys.ts';
 import { incompleteFolder, provesSameStore } from './other-endpoints.ts';
 import { isSameData } from './plain-data.ts';
@@ -297,19 +298,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       this.#tryRefresh();
       return this.#valid.current?.value as Value;
     };
-    let pendingCalls = 0;
     let isSubscribed = true;
-    const call = (value: Value, previous: Value): void => {
-      const result: unknown = listener(value, previous);
-      // Other thenables are left alone, because `then` starts some of them, such as query builders.
-      if (!(result instanceof Promise)) return;
-      pendingCalls++;
-      // `finally` passes a rejection on, so that it stays unhandled.
-      void result.finally(() => {
-        if (--pendingCalls > 0 || !isSubscribed || this.#cache.isClosed) return;
-        if (!isSameData(seen, value)) call(seen, value);
-      });
-    };
+    const call = withLatestWinning(listener, {
+      latest: () => (isSubscribed && !this.#cache.isClosed ? { value: seen } : undefined),
+      isSame: isSameData,
+    });
     const unsubscribe = this.subscribe(() => {
       const previous = seen;
       seen = read();
