@@ -190,7 +190,9 @@ test('a .env import keeps the text of a hotfixed number, except as the first imp
   await client.put('app/OLD', '2.9');
   await using live = await LiveDocument.open(client, 'app');
   assert.deepEqual(await load('RATE=0.50\nOLD=2.9\nA=x'), { RATE: 0.5, OLD: 2.9, A: 'x' });
-  await client.put('app/OLD', '2.10');
+  const { revision } = (await client.put('app/RATE', '0.75')).header;
+  await run(['revert', 'app', `--change=${revision}`, '--yes']);
+  await run(['import', '-', 'app', '--format=env', '--merge', '--check'], 'RATE=0.50');
   await client.put('app/NEW', '1.10');
   assert.deepEqual(await load('OLD=2.10'), { RATE: 0.5, OLD: '2.10', A: 'x', NEW: 1.1 });
   assert.deepEqual(await load('NEW=1.10'), { RATE: 0.5, OLD: '2.10', A: 'x', NEW: '1.10' });

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client';
-import { noLease, shapeName } from '@lockstep/client/internal/protocol';
+import { noLease } from '@lockstep/client/internal/protocol';
 import { DocumentError, isReserved, recordFilter, unknownKind } from '@lockstep/config/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import type { Comparison } from '../diff/diff.ts';
@@ -57,27 +57,24 @@ export class DocumentFile {
   ): Promise<Comparison> {
     const prefix = this.#prefix;
     const deletes = others === 'delete';
-    const values = new Map<string, string>();
-    const revisions = new Map<string, { createRevision: number; modRevision: number }>();
+    const [values, ages] = [new Map<string, string>(), new Map<string, number>()];
     const leased = new Set<string>();
     const isRecord = recordFilter(prefix);
     const scan = client.scan({ prefix });
-    for await (const { keyBytes, valueBytes, createRevision, modRevision, lease } of scan) {
+    for await (const { keyBytes, valueBytes, createRevision, lease } of scan) {
       const [key, text] = [textOf(keyBytes), textOf(valueBytes)];
       if (key === undefined || isRecord(key, text) || text === undefined || isReserved(key))
         continue;
       values.set(key, text);
       if (lease !== noLease) leased.add(key.slice(prefix.length));
-      revisions.set(key.slice(prefix.length), { createRevision, modRevision });
+      ages.set(key.slice(prefix.length), createRevision);
     }
     const { revision } = scan;
     const parents = await readParentMetadata({ prefix }, shapesAt(client, revision));
-    const ageOf = (name: string): number => revisions.get(name)?.createRevision ?? 0;
-    const typedAt = revisions.get(shapeName)?.modRevision ?? Number.POSITIVE_INFINITY;
-    const isHotfix = (name: string): boolean => (revisions.get(name)?.modRevision ?? 0) > typedAt;
+    const ageOf = (name: string): number => ages.get(name) ?? 0;
     const now = folderOf({ prefix }, values, parents, ageOf);
     const request = { content: this.#content, format: this.#format, deletes };
-    const change = planImport(request, now, ageOf, isHotfix);
+    const change = planImport(request, now, ageOf);
     const renamed =
       this.#format === 'env' ? findUpcasedName(change.imported, now.entries) : undefined;
     if (renamed !== undefined)

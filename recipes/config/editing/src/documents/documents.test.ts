@@ -29,12 +29,7 @@ function keys(
 ): Values {
   const content = readDocument(Buffer.from(text), format);
   const now = folderOf({ prefix: '' }, values, { around: new Map(), hidden: [] });
-  const { entries } = planImport(
-    { content, format, deletes: false },
-    now,
-    () => 0,
-    () => false,
-  );
+  const { entries } = planImport({ content, format, deletes: false }, now, () => 0);
   const shape = { ...emptyShape, indent: content.indent, names: treeOf(entries.values()) };
   const texts = new Map([...entries].map(([name, { text }]) => [name, text]));
   return texts.set(shapeName, shapeText(shape));

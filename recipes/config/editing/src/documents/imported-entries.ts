@@ -44,13 +44,11 @@ export interface ImportedEntries {
 /**
  * Returns an entry for each leaf value. A list counts as one value, because users edit it as a
  * whole. An object that is stored as a single key stays there, because programs may read that key.
- * @param isHotfix whether a key was written after the folder's type metadata.
  * @throws DocumentError
  */
 export function entriesOf(
   { content, format, deletes }: ImportRequest,
   now: Folder,
-  isHotfix: (name: string) => boolean,
 ): ImportedEntries {
   const { exported } = now;
   const imported = new Map<string, Entry>();
@@ -68,7 +66,7 @@ export function entriesOf(
     const value = withOldFields(name, shown, valueIn(text, old.kind));
     if (keptFields.length > keptBefore) return { ...entry, text: jsonText(value), kind: old.kind };
     // A folder's first import leaves such a key untyped, and repeating that import changes nothing.
-    const isNew = text !== old.text || old.document === undefined || isHotfix(name);
+    const isNew = text !== old.text || old.document === undefined;
     const isText =
       old.kind === unknownKind && now.form?.isFlat === true && isNew && isChangedAsNumber(text);
     return isText ? entry : { ...entry, kind: old.kind };

@@ -36,19 +36,15 @@ export interface ImportPlan extends FolderContent {
   readonly leftovers: readonly string[];
 }
 
-/**
- * @param isHotfix whether a key was written after the folder's type metadata.
- * @throws DocumentError
- */
+/** @throws DocumentError */
 export function planImport(
   request: ImportRequest,
   now: Folder,
   createRevisionOf: (name: string) => number,
-  isHotfix: (name: string) => boolean,
 ): ImportPlan {
   const { format, deletes } = request;
   const { exported } = now;
-  const { imported, equal, keptFields } = entriesOf(request, now, isHotfix);
+  const { imported, equal, keptFields } = entriesOf(request, now);
   const changed = [...imported.values()].filter(({ name }) => !equal.has(name));
   const sections = new Set([...imported.keys()].flatMap(sectionsOf));
   const changedSections = new Set(
