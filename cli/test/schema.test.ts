@@ -175,3 +175,21 @@ test('import checks the schema for a user whose only permission is the folder', 
   assert.match(stderr, /schema validation failed for app\/: .*blocked/);
   assert.equal(exitCode, 1);
 });
+
+test("a folder's user can undo the values of a change that also set the schema", async (t) => {
+  const { apis, store } = await openApis(t);
+  const run = (line: string, input = '') =>
+    lockstep(line.split(' '), { input, env: { LOCKSTEP_ENDPOINTS: apis.address } });
+  await run('import - app/ --format=json --yes', '{"port": 1}');
+  const changed = await run('txn', '\nput app/port 2\nput .lockstep-schema/app/ {}\n\n\n');
+  assert.equal(changed.exitCode, 0, changed.stderr);
+  await run('user add ada:ada');
+  await run('role add app');
+  await run('role grant-permission app readwrite app/ --prefix');
+  await run('user grant-role ada app');
+  enforcePermissions(store);
+  const { exitCode, stderr } = await run('revert app/ --change=3 --yes --user ada:ada');
+  assert.equal(exitCode, 0, stderr);
+  assert.match(stderr, /kept \.lockstep-schema\/app\/: you do not have permission/);
+  assert.equal(`${(await run('get app/port --user ada:ada')).stdout}`, 'app/port\n1\n');
+});

@@ -48,6 +48,7 @@ import {
   withValues,
 } from './diff.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
+import { mayWrite } from './transactions.ts';
 
 export interface RevertRequest {
   readonly selector: Range;
@@ -206,7 +207,13 @@ async function schemasToUndo(
   for (const id of await keysToUndo(before, after, now, await keysWrittenByOthers(client, own))) {
     const key = arrayFromBytes(id);
     const [value] = await before.values([key]);
-    if (!before.hasForgotten(key)) schemas.set(textOf(key) ?? '', value && textOf(value));
+    if (before.hasForgotten(key)) continue;
+    // A user who may write only the folder can still undo its values. One who may write neither
+    // just views the diff.
+    const isOwn =
+      (await mayWrite(client, [key])) || !(await mayWrite(client, [bytesOfText(folder.prefix)]));
+    if (isOwn) schemas.set(textOf(key) ?? '', value && textOf(value));
+    else request.note(`kept ${printable(key)}: you do not have permission to write it`);
   }
   return schemas;
 }
