@@ -31,6 +31,8 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ],
     ["--config ''", '--config is empty; it must be a file path'],
   ],
+  clients: [['--limit 0', /--limit is/]],
+  readers: [['', /missing required argument 'folder'/]],
   dev: [
     ['extra', 'dev takes no arguments'],
     ['--members 2', '--members is 2; it must be 1, 3 or 5'],
@@ -60,6 +62,7 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ['-a b', /unknown option '-a'\n {2}Put "--" before a key or value that starts with "-"\./],
   ],
   import: [
+    ['- app/ --wait --check', /--wait cannot be used with --dry-run or --check/],
     ['a', /missing required argument 'prefix'\n {2}usage: lockstep import \[options\]/],
     ['- b', /--format/],
     ['a b c', 'import takes at most 2 arguments; got 3'],

@@ -1,6 +1,7 @@
 import { type Client, pause } from '@lockstep/client';
 import { messageOf, readersOf } from '@lockstep/client/internal';
 import type { ReaderInfo, ReadersResult } from '@lockstep/client/internal/protocol';
+import { folderPrefix } from '@lockstep/config/internal';
 import {
   blindSpotsOf,
   type JudgedReader,
@@ -160,6 +161,14 @@ async function describeFailures(
   return messages;
 }
 
+async function isUnset(client: Client, key: string): Promise<boolean> {
+  for (const keys of [{ key }, { prefix: folderPrefix(key) }]) {
+    const reply = await client.range(keys, { countOnly: true }).catch(() => undefined);
+    if (reply?.count !== 0) return false;
+  }
+  return true;
+}
+
 /** The rejected key may have been written by an earlier import, or lie outside the folder. */
 async function remedyFor(
   client: Client,
@@ -174,6 +183,8 @@ async function remedyFor(
     written?.keys.has(printableText(key)) === true || lastWriteIn(`${key}/`, written) > 0;
   for (const key of keys.some(isWritten) ? [] : keys) {
     const revision = await lastChangeOf(client, { key });
+    if (revision === 0 && (await isUnset(client, key)))
+      return `${printableText(key)} is not set. To set it: lockstep put ${shellWord(key)} VALUE`;
     const owner = [folder, ...folders].find((one) => key.startsWith(one));
     if (revision === 0 || owner === undefined) continue;
     const cause = `${printableText(key)} was last changed at revision ${revision}`;

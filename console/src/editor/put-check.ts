@@ -59,7 +59,7 @@ function nearbyKeyOf({ wireKey, wireValue, lease, createRevision }: KeyValue): N
 
 function messageOf(conflict: PutConflict, key: string): string {
   if (conflict.kind === 'below-value')
-    return `Programs would ignore this key, because ${conflict.above} is stored as a single value. Edit that key instead.`;
+    return `Programs cannot have this key too, because ${conflict.above} is stored as a single value. Edit that key instead.`;
   if (conflict.kind === 'not-json')
     return `This setting is a ${conflict.type}, but programs would get a string. Enter ${conflict.type === 'boolean' ? 'true or false' : 'a number'}, or put a string in double quotes.`;
   return `Programs would not get this value, because ${key} is a section with keys of its own. Edit or delete the keys in ${key}/ instead.`;

@@ -82,6 +82,15 @@ test('if a key outside the import is rejected, the undo command is for that key'
   assert.match(text, new RegExp(`To undo that: lockstep revert app/ --change ${revision}\\n$`));
 });
 
+test('a key that was never set is not blamed on the import', async (t) => {
+  const { client, load } = await start(t);
+  const fallback = { db: { pool: 1 }, limit: 1 };
+  await using _ = await LiveDocument.open(client, 'new/', { schema, fallback });
+  const { exitCode, text } = await load({ db: { pool: 2 } }, 'new/');
+  assert.equal(exitCode, 5, text);
+  assert.match(text, /new\/limit is not set\. To set it: lockstep put new\/limit VALUE\n$/);
+});
+
 test('a browser is not awaited, and a reader that leaves without the change is unconfirmed', async (t) => {
   const { address, client, load, stuck, run } = await start(t);
   await using _ = await LiveDocument.open(client, 'app/');

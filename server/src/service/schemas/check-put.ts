@@ -85,8 +85,8 @@ function messageOf(
     case 'below-value': {
       const { above } = conflict;
       return mayRead(above)
-        ? `readers would ignore ${name}, because ${printableText(above)} is stored as a single value. Write the whole value instead: ${put(above, 'VALUE')}`
-        : `readers would ignore ${name}, because a key above it, which this user cannot read, is stored as a single value. Write that whole value instead: lockstep put KEY VALUE`;
+        ? `${printableText(above)} is stored as a single value, so readers cannot have ${name} too. Write the whole value instead: ${put(above, 'VALUE')}`
+        : `a key that this user cannot read is stored as a single value above ${name}, so readers cannot have both. Write that whole value instead: lockstep put KEY VALUE`;
     }
     case 'not-json': {
       const isBoolean = conflict.type === 'boolean';
