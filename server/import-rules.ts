@@ -45,9 +45,14 @@ export const modules: readonly ModuleRule[] = [
   // The store's data: keys, requests, watches, users.
   {
     name: 'core/model',
-    files: ['model.ts', 'key-spans.ts', 'schema-keys.ts', 'queue-position.ts', 'messages'].map(
-      (name) => `${core}/${name}`,
-    ),
+    files: [
+      'model.ts',
+      'key-spans.ts',
+      'schema-keys.ts',
+      'queue-position.ts',
+      'usage-model.ts',
+      'messages',
+    ].map((name) => `${core}/${name}`),
     modules: ['core/base'],
     types: ['protocol'],
   },

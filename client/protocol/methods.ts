@@ -87,6 +87,7 @@ import type {
 import type { LimitsResult } from './request-limits.ts';
 import type { RequestRatesResult } from './request-rate-model.ts';
 import type { ShapeParams, ShapeResult } from './shape-model.ts';
+import type { UsageParams, UsageResult } from './usage-model.ts';
 import type {
   WatchCancelParams,
   WatchCancelResult,
@@ -161,6 +162,7 @@ export interface Methods {
   'maintenance.hashKv': { params: HashKvParams; result: HashKvResult };
   'maintenance.defragment': { params: Record<string, never>; result: DefragmentResult };
   'maintenance.erase': { params: KeySelector; result: EraseResult };
+  'maintenance.usage': { params: UsageParams; result: UsageResult };
   'maintenance.confirmSnapshot': {
     params: Record<string, never>;
     result: { readonly header: Header };

@@ -201,6 +201,7 @@ const methods: {
   'maintenance.defragment': {},
   'maintenance.confirmSnapshot': {},
   'maintenance.erase': selector,
+  'maintenance.usage': { under: optional('bytes') },
   'auth.status': {},
   'auth.enable': {},
   'auth.disable': {},

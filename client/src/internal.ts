@@ -25,6 +25,7 @@ export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
 export { outageOf } from './recipe-support/outage.ts';
 export { readVisibleShape } from './recipe-support/read-shape.ts';
 export { clientsOf, readersOf, reportReader } from './recipe-support/reader-calls.ts';
+export { readUsage } from './recipe-support/read-usage.ts';
 export { limitsOf } from './recipe-support/server-limits.ts';
 export * from './session/entry-marks.ts';
 export { noEntries } from './session/hold-table.ts';

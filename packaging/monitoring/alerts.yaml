@@ -97,7 +97,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota.'
+          summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota. Run "lockstep usage" to see what fills it.'
 
       - alert: LockstepSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*lockstep.*"}[5m])) > 0.1

@@ -39,6 +39,7 @@ import type {
   WatchSink,
 } from './core/model.ts';
 import type { Place, QueuePosition } from './core/queue-position.ts';
+import type { UsageReply, UsageRequest } from './core/usage-model.ts';
 import type { RequestTotals, StoreReadings } from './metrics/metric-types.ts';
 
 export type {
@@ -319,6 +320,8 @@ export interface StoreMethods {
    * @throws RequestError `cluster_too_old`.
    */
   'maintenance.erase': { request: KeyRange; reply: { readonly index: number } };
+  /** Adds up memory by folder, for the keys that the user in `authInfo` may read. */
+  'maintenance.usage': { request: UsageRequest; reply: UsageReply };
   /**
    * Confirms that a backup was saved. The store is unchanged; the service only records the time.
    */

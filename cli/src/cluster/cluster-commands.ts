@@ -11,6 +11,7 @@ import { clientsCommand } from './clients-command.ts';
 import { healthCommand } from './health-command.ts';
 import { findMember, member, memberTitle } from './member.ts';
 import { statusCommand } from './status-command.ts';
+import { usageCommand } from './usage-command.ts';
 
 export const checkCommands = [
   statusCommand('status', 'first'),
@@ -46,6 +47,7 @@ lockstep move-leader b`,
       });
     },
   }),
+  usageCommand,
   defineCommand({
     usage: 'compact <revision>',
     alias: 'compaction',

@@ -158,6 +158,8 @@ export interface AuthPermissions {
   /** The user has all permissions, including administration. */
   readonly isRoot: boolean;
   permits(action: 'read' | 'write', range: KeyRange): boolean;
+  /** Returns the parts of a range that the user may read, in key order. */
+  readableParts(range: KeyRange): readonly KeyRange[];
   /**
    * Returns true if the user may write every key in a set.
    * @param keyFrom returns the set's first key at or after `start`.

@@ -96,6 +96,8 @@ export const adminMethods: EtcdHandlers<EtcdUser, DerivedInEtcd | ClusterMethod 
   },
   'maintenance.confirmSnapshot': () =>
     Promise.reject(new RequestError('unsupported', 'etcd does not track backups')),
+  'maintenance.usage': () =>
+    Promise.reject(new RequestError('unsupported', 'etcd does not report usage by folder')),
   'maintenance.erase': () =>
     Promise.reject(
       new RequestError(

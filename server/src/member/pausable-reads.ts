@@ -2,16 +2,19 @@
  * Reads at a single revision. Long reads are spread over many event loop iterations so that they do
  * not block other requests.
  */
-import type { LeaseId } from '@lockstep/client/protocol';
+import { fromKeyEnd, type LeaseId, prefixEnd } from '@lockstep/client/internal/protocol';
 import type { Steps } from '../core/base/pausable-work.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
+import { measureUsage } from '../core/mvcc/folder-usage.ts';
 import { type HistorySource, readAsOf, readChanges } from '../core/mvcc/history-reads.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
 import { YieldBudget } from '../core/mvcc/yield-budget.ts';
 import { type Place, PositionFinder, type QueuePosition } from '../core/queue-position.ts';
+import type { UsageReply, UsageRequest } from '../core/usage-model.ts';
 import type {
+  AuthPermissions,
   ChangesReply,
   ChangesRequest,
   RangeReply,
@@ -123,6 +126,19 @@ export async function readPastState(
   request: ReadAsOfRequest,
 ): Promise<ReadAsOfReply> {
   return runInSlices(member, readAsOf(member.machine, request, readBudgetOf(versionsPerSlice)));
+}
+
+/** @param permissions undefined to count all keys. */
+export async function readUsage(
+  member: HistoryReader,
+  { prefix }: UsageRequest,
+  permissions: AuthPermissions | undefined,
+): Promise<UsageReply> {
+  const whole = { key: prefix || fromKeyEnd, rangeEnd: prefixEnd(prefix) };
+  const ranges = permissions?.readableParts(whole) ?? [whole];
+  const isPartial = permissions?.permits('read', whole) === false;
+  const report = await runInSlices(member, measureUsage(member.machine, prefix, ranges));
+  return { ranges, isPartial, ...report };
 }
 
 /** Returns the ids of all leases. */

@@ -1,3 +1,4 @@
+import { fromKeyEnd, prefixEnd } from '@lockstep/client/internal/protocol';
 import {
   isReadOnly,
   type KeyRange,
@@ -17,6 +18,7 @@ import {
   withSecret,
 } from './auth/prepare-auth-requests.ts';
 import { authorize, authorizeLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
+import { keysDenied } from './permission-errors.ts';
 import {
   type AuthLookup,
   authorizeDelete,
@@ -135,6 +137,7 @@ export const accessRules: { readonly [Name in StoreMethod]: AccessRule<Name> } =
   'maintenance.defragment': { kind: 'once', authorize: requireAdministrator },
   'maintenance.confirmSnapshot': { kind: 'read', authorize: requireAdministrator },
   'maintenance.erase': { kind: 'change', check: checkKey, authorize: requireAdministrator },
+  'maintenance.usage': { kind: 'read', authorize: anyCaller, authorizeReply: authorizeUsage },
   'auth.status': { kind: 'once', authorize: anyCaller },
   'auth.enable': { kind: 'change', authorize: requireAdministrator, prepare: withSecret },
   'auth.disable': { kind: 'change', authorize: requireAdministrator },
@@ -170,6 +173,17 @@ function anyCaller(): void {}
 
 function authorizeRead(caller: Caller, range: KeyRange): void {
   authorize(caller, 'read', range);
+}
+
+/** The store counts only what the user may read, but a permission may be revoked while it counts. */
+function authorizeUsage(
+  caller: Caller,
+  { ranges }: ReplyOf<'maintenance.usage'>,
+  { prefix }: RequestOf<'maintenance.usage'>,
+): void {
+  if (ranges.length === 0)
+    throw keysDenied('read', { key: prefix || fromKeyEnd, rangeEnd: prefixEnd(prefix) });
+  for (const range of ranges) authorizeRead(caller, range);
 }
 
 /** Each user may read its own roles. */

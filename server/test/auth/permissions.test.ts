@@ -48,6 +48,7 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'maintenance.defragment': {},
   'maintenance.confirmSnapshot': {},
   'maintenance.erase': { key: 'a' },
+  'maintenance.usage': {},
   'auth.status': {},
   'auth.enable': {},
   'auth.disable': {},

@@ -72,7 +72,7 @@ tests:
         alertname: LockstepQuota
         exp_alerts:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
-            exp_annotations: { summary: b is using 90% of its quota. }
+            exp_annotations: { summary: b is using 90% of its quota. Run "lockstep usage" to see what fills it. }
       - eval_time: 10m
         alertname: LockstepRebootsStopped
         exp_alerts:

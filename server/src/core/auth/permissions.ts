@@ -1,3 +1,4 @@
+import type { ByteString } from '@lockstep/client/protocol';
 import { type KeySpan, mergeSpans, singleKeySpan, spanAt, spanOf } from '../key-spans.ts';
 import type { AuthPermission, AuthPermissions, KeyRange } from '../model.ts';
 
@@ -26,6 +27,20 @@ export class Permissions implements AuthPermissions {
     const span = spanAt(action === 'read' ? this.#read : this.#write, start);
     if (span === undefined) return false;
     return span.end === undefined || (end !== undefined && end <= span.end);
+  }
+
+  readableParts(range: KeyRange): readonly KeyRange[] {
+    if (this.isRoot) return [range];
+    const wanted = spanOf(range);
+    return this.#read.flatMap((span) => {
+      const startsLater = span.start > wanted.start;
+      const start = startsLater ? span.start : wanted.start;
+      const endsFirst =
+        wanted.end === undefined || (span.end !== undefined && span.end < wanted.end);
+      const end = endsFirst ? span.end : wanted.end;
+      if (end !== undefined && end <= start) return [];
+      return { key: start as ByteString, rangeEnd: (end ?? '\0') as ByteString };
+    });
   }
 
   /**

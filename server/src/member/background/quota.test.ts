@@ -84,6 +84,7 @@ test('the warning starts at four fifths of the quota and says which writes are r
   assert.match(warning(80 * mebibyte) ?? '', /uses 80\.0 MiB, 80% of the 100\.0 MiB .*\. At 100%/);
   assert.match(warning(100 * mebibyte - 1) ?? '', / 99% .*\. At 100%/);
   assert.match(warning(100 * mebibyte) ?? '', / 100% .*\. Writes that add data are rejected/);
+  for (const used of [80, 100]) assert.match(warning(used * mebibyte) ?? '', /"lockstep usage"/);
 });
 
 test('history fills the quota only if no compaction will discard it', () => {

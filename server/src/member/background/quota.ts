@@ -193,9 +193,10 @@ export class Quota {
   #warning(stateBytes: number, name: string): string {
     const percent = Math.floor((100 * stateBytes) / this.bytes);
     const amount = `the store uses ${mebibytes(stateBytes)} MiB, ${percent}% of the ${mebibytes(this.bytes)} MiB quota on member ${name}`;
+    const hint = 'Run "lockstep usage" to see which folders are the largest';
     return stateBytes >= this.bytes
-      ? `${amount}. Writes that add data are rejected until you raise the quota, or delete keys and compact the history`
-      : `${amount}. At 100%, writes that add data will be rejected; delete keys, compact the history or raise the quota`;
+      ? `${amount}. Writes that add data are rejected until you raise the quota, or delete keys and compact the history. ${hint}`
+      : `${amount}. At 100%, writes that add data will be rejected; delete keys, compact the history or raise the quota. ${hint}`;
   }
 
   /**

@@ -126,6 +126,7 @@ export const samples: Samples = {
   'maintenance.defragment': [{}],
   'maintenance.confirmSnapshot': [{}],
   'maintenance.erase': [{ key: 'a', rangeEnd: 'b' }, { prefix: 'a' }, { fromKey: 'z' }],
+  'maintenance.usage': [{}, { under: 'a' }, { under: { base64: '/w==' } }],
   'auth.status': [{}],
   'auth.enable': [{}],
   'auth.disable': [{}],

@@ -2,6 +2,7 @@ import { RequestError, type StatusResult } from '@lockstep/client/internal/proto
 import type { Service } from '../../../service/service.ts';
 import { decodeRange } from '../key-value-codec.ts';
 import type { MethodGroup } from './method-types.ts';
+import { usageMethod } from './usage.ts';
 
 export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'> {
   return {
@@ -38,6 +39,7 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       const { index, stamp } = await store.run('maintenance.erase', decodeRange(params));
       return { header: service.header(stamp), index };
     },
+    'maintenance.usage': usageMethod(service),
   };
 }
 
