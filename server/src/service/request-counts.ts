@@ -1,6 +1,7 @@
 import { type MethodName, RequestError } from '@lockstep/client/internal/protocol';
 import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
 import type { RequestReading, RequestTotals } from '../metrics/metric-types.ts';
+import { type RequestOrigin, type SlowRequests, slowMs } from './slow-requests.ts';
 
 /** Bucket limits in seconds: 0.25 ms to 8 s. */
 export const durationBounds = exponentialBuckets(0.00025, 16);
@@ -30,9 +31,11 @@ class MethodCounts implements RequestReading {
 export class RequestCounts {
   readonly #monotonicMs: () => number;
   readonly #methods = new Map<CountedMethod, MethodCounts>();
+  readonly #slowRequests: SlowRequests | undefined;
 
-  constructor(monotonicMs: () => number) {
+  constructor(monotonicMs: () => number, slowRequests?: SlowRequests) {
     this.#monotonicMs = monotonicMs;
+    this.#slowRequests = slowRequests;
   }
 
   /** Returns a start time to pass to {@link succeeded} or {@link failed}. */
@@ -40,12 +43,13 @@ export class RequestCounts {
     return this.#monotonicMs();
   }
 
-  succeeded(method: CountedMethod, sinceMs: number): void {
-    this.#record(method, 'ok', sinceMs);
+  /** @param origin lets the request be logged if it was slow. */
+  succeeded(method: CountedMethod, sinceMs: number, origin?: RequestOrigin): void {
+    this.#record(method, 'ok', sinceMs, origin);
   }
 
-  failed(method: CountedMethod, sinceMs: number, error: unknown): void {
-    this.#record(method, error instanceof RequestError ? error.code : 'internal', sinceMs);
+  failed(method: CountedMethod, sinceMs: number, error: unknown, origin?: RequestOrigin): void {
+    this.#record(method, error instanceof RequestError ? error.code : 'internal', sinceMs, origin);
   }
 
   /** Runs a request, counts its outcome, and returns the result unchanged. */
@@ -67,13 +71,21 @@ export class RequestCounts {
     }
   }
 
-  #record(method: CountedMethod, outcome: string, sinceMs: number): void {
+  #record(
+    method: CountedMethod,
+    outcome: string,
+    sinceMs: number,
+    origin: RequestOrigin | undefined,
+  ): void {
     let counts = this.#methods.get(method);
     if (counts === undefined) {
       counts = new MethodCounts(method);
       this.#methods.set(method, counts);
     }
-    counts.note(outcome, this.#monotonicMs() - sinceMs);
+    const tookMs = this.#monotonicMs() - sinceMs;
+    counts.note(outcome, tookMs);
+    if (tookMs >= slowMs && origin !== undefined)
+      this.#slowRequests?.add({ method, outcome, durationMs: Math.round(tookMs), ...origin });
   }
 
   /**

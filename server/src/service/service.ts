@@ -34,6 +34,7 @@ import { ClusterClients } from './clients/cluster-clients.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestRates } from './request-rates.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
+import type { SlowRequests } from './slow-requests.ts';
 import type { ShapeReply } from './visible-shapes.ts';
 import type { Watches } from './watches.ts';
 
@@ -46,6 +47,7 @@ export interface ServiceOptions {
   readonly monotonicMs?: () => number;
   readonly limits?: RequestLimits;
   readonly audit?: AuditLog | undefined;
+  readonly slowRequests?: SlowRequests | undefined;
   /** Clock for status and token expiry, in milliseconds since 1970; `Date.now()` by default. */
   readonly wallMs?: () => number;
 }
@@ -133,7 +135,10 @@ export abstract class Service {
     this.frameBytesMax = frameBytesFor(this.limits);
     this.#store = store;
     this.audit = options.audit;
-    this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
+    this.requests = new RequestCounts(
+      options.monotonicMs ?? (() => performance.now()),
+      options.slowRequests,
+    );
     this.#onInternalError = options.onInternalError;
     this.clients = new ClientRegistry(() => this.requests.now());
     this.clusterClients = new ClusterClients({
@@ -159,10 +164,10 @@ export abstract class Service {
     try {
       const running = this.storeFor(name, caller).run(name, request, options);
       const reply = await this.audited(name, caller, request, running);
-      this.requests.succeeded(name, sinceMs);
+      this.requests.succeeded(name, sinceMs, { caller, request });
       return reply;
     } catch (error) {
-      this.requests.failed(name, sinceMs, error);
+      this.requests.failed(name, sinceMs, error, { caller, request });
       throw error;
     }
   }

@@ -84,6 +84,11 @@ export const processEventKinds = {
     meaning:
       'A client changed users, roles, authentication or membership, erased or compacted history, or started a backup. Fields: `action` (the protocol method), `user` (absent for an anonymous caller), `address` (`local` for a local backup or `ETCD_ROOT_PASSWORD`), `outcome` (`ok`, or `unknown` after an error such as a timeout) and, where they apply, `targetUser`, `role`, `permission`, `key`, `rangeEnd`, `memberId`, `peerAddress` and `revision`. A gateway logs `claimedUser` instead of `user` if another gateway issued the token. Rejected requests are not logged.',
   },
+  slow_request: {
+    level: 'warn',
+    meaning:
+      "A request took a second or longer, and doesn't wait by design as watches, locks and backups do. Fields: `method`, `durationMs`, `outcome` (`ok` or an error code), `address`, `count` and, where they apply, `user` or `claimedUser` (see `audit`), `key` and `rangeEnd` (for a transaction, its first range or else its first key). Repeats of a method, user and address are added up in one line per minute, which describes the slowest. Beyond 20 such combinations in a minute, the rest share one line.",
+  },
   internal_error: {
     level: 'error',
     meaning: 'A request failed with an unexpected error. `err` contains the stack trace.',

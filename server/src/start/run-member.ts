@@ -34,6 +34,7 @@ import {
 import { monitorDataFiles } from './monitor-data-files.ts';
 import { openAuditLog } from './open-audit-log.ts';
 import type { StartupContext } from './open-data-directory.ts';
+import { openSlowRequestLog } from './open-slow-request-log.ts';
 import { listenForPeers, PeerPortGuard } from './peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './preflight.ts';
 import { saveShutdownSnapshot } from './shutdown-snapshot.ts';
@@ -156,6 +157,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   serveLocalBackups(host.lock, store, () => credentials.generateSecret(), audit);
   const service = new MemberService({
     audit,
+    slowRequests: openSlowRequestLog(log, clock, closers),
     schemaValidator,
     limits: requestLimitsOf(config),
     store,

@@ -12,8 +12,7 @@ import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/upstrea
 import { UpstreamStore } from '../gateway/upstream-store.ts';
 import { UpstreamWatches } from '../gateway/watch/upstream-watches.ts';
 import type { Clock } from '../io-interfaces.ts';
-import type { AuditLog } from '../service/audit/audit-log.ts';
-import type { Service } from '../service/service.ts';
+import type { Service, ServiceOptions } from '../service/service.ts';
 import { version } from '../version.ts';
 import type { Closers } from './client-port.ts';
 
@@ -33,7 +32,7 @@ export interface UpstreamServiceOptions
   readonly isLockstep?: OpenForwarderOptions['isLockstep'];
   readonly past: ReplacementHistory;
   readonly reports: UpstreamReports;
-  readonly audit?: AuditLog | undefined;
+  readonly requestLogs?: Pick<ServiceOptions, 'audit' | 'slowRequests'>;
   /**
    * Called once if the cluster was replaced. The caller must then close the service and pass the
    * argument to a new one.
@@ -73,7 +72,7 @@ export async function openUpstreamService(
     isLockstep,
     past,
     reports,
-    audit,
+    requestLogs,
     replaced,
   }: UpstreamServiceOptions,
   closers: Closers,
@@ -155,7 +154,7 @@ export async function openUpstreamService(
       store,
       version,
       authentication,
-      audit,
+      ...requestLogs,
       // The cluster enforces its own limits. These only protect the gateway, and are far above
       // etcd's recommendations.
       limits: { bytesMax: 32 * 1024 * 1024, operationsMax: 100_000 },

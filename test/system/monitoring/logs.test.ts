@@ -4,18 +4,21 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { gatewaysTo } from '../../support/gateways/gateways.ts';
 import { http, until } from '../../support/processes/processes.ts';
 import { MemberProcess, planMembers, startCluster } from '../../support/processes/real-cluster.ts';
+import type { Server } from '../../support/processes/server.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
 /** Returns the JSON lines of the output, without the start-up text. */
-function linesOf(member: MemberProcess): Line[] {
+function linesOf(member: Server): Line[] {
   const whole = member.program.stdout.split('\n').slice(0, -1);
   return whole.filter((text) => text.startsWith('{')).map((text) => JSON.parse(text));
 }
 
-async function line(member: MemberProcess, event: string, fields: Line = {}): Promise<Line> {
+async function line(member: Server, event: string, fields: Line = {}): Promise<Line> {
   const fits = (one: Line): boolean =>
     one.event === event && Object.entries(fields).every(([name, value]) => one[name] === value);
   return until(`${member.name} logs ${event}`, () => linesOf(member).find(fits), member);
@@ -53,6 +56,41 @@ test('a member logs its start, leadership, snapshots, compactions, alarms and st
     linesOf(member).findLast(({ event }) => event !== 'snapshot_saved')?.event,
     'stopping',
   );
+});
+
+test('a member and its gateway log a slow read, but not a long poll or the wait for a lock', async (t) => {
+  const member = (await startCluster(t, 1)).member(0);
+  const { gateways } = await gatewaysTo(t, [`http://${member.address}`], 1);
+  const [gateway] = gateways;
+  assert(gateway !== undefined);
+  const post = async (path: string, body: object) => {
+    const response = await http(gateway.address, path, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+    assert.equal(response.status, 200, path);
+    return JSON.parse(response.body);
+  };
+  const held = await post('/v3/lock/lock', { name: btoa('lock') });
+  const { revision } = (await post('/v1/kv.put', { key: 'polled', value: '' })).header;
+  const waits = [
+    // The lock's next waiter takes one revision, its release a second, and the put a third.
+    post('/v1/kv.range', { prefix: 'slow/', minRevision: revision + 3 }),
+    post('/v3/lock/lock', { name: btoa('lock') }),
+    http(gateway.address, `/v1/kv/polled?changedSince=${revision}`),
+  ];
+  await setTimeout(1_500);
+  await post('/v3/lock/unlock', { key: held.key });
+  await put(member, 'polled');
+  await Promise.all(waits);
+  for (const server of [gateway, member]) {
+    const fields = { level: 'warn', method: 'kv.range', key: 'slow/', address: '127.0.0.1' };
+    await line(server, 'slow_request', fields);
+    // Repeats are logged at the stop. Writes may really be slow on a busy machine.
+    await server.stop();
+    const reads = linesOf(server).filter(({ method }) => /range$|watch/.test(String(method)));
+    assert.equal(reads.length, 1, server.describe());
+  }
 });
 
 test('members log the leader, and the loss and return of another member', async (t) => {

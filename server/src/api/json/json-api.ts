@@ -9,6 +9,7 @@ import {
 import type { Forward, Service } from '../../service/service.ts';
 import { SendBudget } from '../send-budget.ts';
 import { withAudit } from './audited-methods.ts';
+import { decodeRange } from './key-value-codec.ts';
 import { deriveMethods } from './methods/admin-methods.ts';
 import { authMethods } from './methods/auth.ts';
 import { clientMethods } from './methods/clients.ts';
@@ -54,13 +55,14 @@ export class JsonApi {
     const { requests } = this.service;
     const sinceMs = requests.now();
     context.caller.connection?.requested(name, params, true);
+    const origin = { caller: context.caller, request: params, decodeRange };
     try {
       const store = this.service.storeFor(name, context.caller);
       const result = await this.#methods[name](params, store, context);
-      requests.succeeded(name, sinceMs);
+      requests.succeeded(name, sinceMs, origin);
       return result;
     } catch (error) {
-      requests.failed(name, sinceMs, error);
+      requests.failed(name, sinceMs, error, origin);
       throw error;
     }
   }

@@ -77,12 +77,12 @@ function mayHaveRun(error: unknown): boolean {
 }
 
 /** A gateway cannot verify the name in a token that another gateway has issued. */
-function userFieldsOf({ identity, upstreamUser }: Caller): AuditFields {
+export function userFieldsOf({ identity, upstreamUser }: Caller): AuditFields {
   if (upstreamUser?.claimedName !== undefined) return { claimedUser: upstreamUser.claimedName };
   return identity === undefined ? {} : { user: identity.user };
 }
 
-function listed(fields: AuditFields): string {
+export function listed(fields: AuditFields): string {
   return Object.entries(fields)
     .map(([name, value]) => ` ${name}=${typeof value === 'string' ? quoted(value) : value}`)
     .join('');

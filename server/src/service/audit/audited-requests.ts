@@ -64,11 +64,11 @@ export function detailsOf(action: AuditedAction, request: object, reply: object)
   return fields;
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text;
 }
 
-function rangeFields({ key, rangeEnd }: KeyRange): Record<string, string | undefined> {
+export function rangeFields({ key, rangeEnd }: KeyRange): Record<string, string | undefined> {
   return { key: keyText(key), rangeEnd: rangeEnd === '' ? undefined : keyText(rangeEnd) };
 }
 
