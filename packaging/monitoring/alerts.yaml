@@ -99,6 +99,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota. Run "lockstep usage" to see what fills it.'
 
+      # A full quota takes about half of the heap. Garbage doesn't count, because Node frees it when it needs the space.
+      - alert: LockstepHeap
+        expr: lockstep_heap_live_bytes / lockstep_heap_limit_bytes > 0.8
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its heap, and will crash if it runs out.'
+
       - alert: LockstepSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*lockstep.*"}[5m])) > 0.1
         for: 10m

@@ -2,7 +2,7 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** What a busy process needs outside its heap: code, stacks, buffers and the collector's own. */
-const nativeBytes = 96 * 2 ** 20;
+export const nativeBytes = 96 * 2 ** 20;
 
 /**
  * Keeps garbage from filling a small host. Node allows a heap of 256 MiB even if the container has

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import type { ProcessReadings } from '../metrics/metric-types.ts';
 import { openFilesMax } from './file-descriptor-limit.ts';
+import { HeapMeter } from './heap-meter.ts';
 import { standardOutput } from './process-output.ts';
 import type { SystemClock } from './system-clock.ts';
 
@@ -8,6 +9,7 @@ import type { SystemClock } from './system-clock.ts';
 export class ProcessMeter {
   readonly #clock: SystemClock;
   readonly #openFilesMax = openFilesMax();
+  readonly #heap = new HeapMeter();
 
   constructor(clock: SystemClock) {
     this.#clock = clock;
@@ -17,6 +19,7 @@ export class ProcessMeter {
     const { user, system } = process.cpuUsage();
     return {
       residentBytes: process.memoryUsage.rss(),
+      heap: this.#heap.read(),
       cpuSeconds: (user + system) / 1e6,
       startSeconds: performance.timeOrigin / 1000,
       openFiles: openFiles(),
@@ -25,6 +28,10 @@ export class ProcessMeter {
       lostLogLines: standardOutput.lostLines,
       runtime: process.version,
     };
+  }
+
+  close(): void {
+    this.#heap.close();
   }
 }
 

@@ -131,6 +131,7 @@ export interface CertificateReading {
 
 export interface ProcessReadings {
   readonly residentBytes: number;
+  readonly heap: HeapReadings;
   /** User and system time. */
   readonly cpuSeconds: number;
   /** When the process started, in Unix seconds. */
@@ -145,4 +146,13 @@ export interface ProcessReadings {
   /** The Node version. */
   readonly runtime: string;
   readonly certificates: readonly CertificateReading[];
+}
+
+/** The old generation of the JavaScript heap. */
+export interface HeapReadings {
+  /** Includes garbage. */
+  readonly usedBytes: number;
+  /** What the last full collection left; undefined before the first one. */
+  readonly liveBytes: number | undefined;
+  readonly limitBytes: number;
 }

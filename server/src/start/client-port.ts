@@ -51,6 +51,7 @@ export async function serveClients(
 ): Promise<Apis> {
   const { port, clock, ...rest } = served;
   const meter = new ProcessMeter(clock);
+  closers.push(async () => meter.close());
   const apis = await startApis({
     ...rest,
     listen: port,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
-import { Program, until } from '../../support/processes/processes.ts';
+import { http, Program, until } from '../../support/processes/processes.ts';
 import { planMembers, serveArguments } from '../../support/processes/real-cluster.ts';
 
 test('a member with a heap of 128 MB survives a full quota and the way out of it', async (t) => {
@@ -22,6 +22,14 @@ test('a member with a heap of 128 MB survives a full quota and the way out of it
     for (let at = 0; ; at++) await client.put(`big/${at}`, value);
   };
   await assert.rejects(fill(), { code: 'no_space' });
+  const { body } = await http(plan.clientAddress, '/metrics');
+  const [live = 0, limit = 0] = ['live', 'limit'].map(
+    (name) =>
+      Number(new RegExp(`^lockstep_heap_${name}_bytes (.+)`, 'm').exec(body)?.[1]) / 2 ** 20,
+  );
+  t.diagnostic(`${live.toFixed()} MiB are live at a full quota`);
+  assert.equal(limit, 128);
+  assert.ok(live > 0 && live < 0.8 * limit, `${live} MiB would raise LockstepHeap`);
   first.kill('SIGTERM');
   await first.ended();
 

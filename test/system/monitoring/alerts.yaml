@@ -79,6 +79,27 @@ tests:
           - exp_labels: { severity: warning, job: reboots, instance: c, kind: breaker-open, group: web, reason: repeated failures }
             exp_annotations:
               summary: Hosts are waiting for an operator because of repeated failures. Run "lockstep reboot status".
+  # The heap of a fills up. That of b holds a full quota, much garbage and, briefly, a large response.
+  - interval: 1m
+    input_series:
+      - series: 'lockstep_heap_live_bytes{job="lockstep", instance="a"}'
+        values: '50x9 85x10'
+      - series: 'lockstep_heap_live_bytes{job="lockstep", instance="b"}'
+        values: '65x11 85 65x7'
+      - series: 'lockstep_heap_used_bytes{job="lockstep", instance="b"}'
+        values: '95x20'
+      - series: 'lockstep_heap_limit_bytes{job="lockstep", instance="a"}'
+        values: '100x20'
+      - series: 'lockstep_heap_limit_bytes{job="lockstep", instance="b"}'
+        values: '100x20'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: LockstepHeap
+      - eval_time: 12m
+        alertname: LockstepHeap
+        exp_alerts:
+          - exp_labels: { severity: critical, job: lockstep, instance: a }
+            exp_annotations: { summary: 'a is using 85% of its heap, and will crash if it runs out.' }
   # The members stop one after the other.
   - interval: 1m
     input_series:

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { getHeapStatistics } from 'node:v8';
+import { Worker } from 'node:worker_threads';
 import { apiVersion, clusterVersion } from '../../../server/src/api/etcd/version.ts';
 import { version } from '../../../server/src/version.ts';
 import { amountOf, type MeasuredMember } from '../../support/members/measured-member.ts';
@@ -42,6 +45,16 @@ export function constantMetrics(alone: MeasuredMember): void {
 
   shows('etcd_cluster_version', "the version of etcd's API", async () => {
     assert.equal(await label('etcd_cluster_version'), clusterVersion);
+  });
+
+  shows('lockstep_heap_limit_bytes', "the limit of V8's old generation", async () => {
+    // A new thread gets the same default, and can report it.
+    const script = `const { parentPort, resourceLimits } = require('node:worker_threads');
+      parentPort.postMessage(resourceLimits);`;
+    const worker = new Worker(script, { eval: true, execArgv: [] });
+    const [{ maxYoungGenerationSizeMb }] = await once(worker, 'message');
+    const limit = getHeapStatistics().heap_size_limit - maxYoungGenerationSizeMb * 2 ** 20;
+    assert.equal(amountOf(await alone.scrape(), 'lockstep_heap_limit_bytes'), limit);
   });
 
   shows('process_max_fds', 'the limit of the process', async () => {

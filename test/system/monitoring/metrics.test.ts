@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { metricDescriptions } from '../../../server/src/api/metrics/render-metrics.ts';
+import { collectGarbage } from '../../../server/src/io/collect-garbage.ts';
 import { write } from '../../../server/test/support/store-requests.ts';
 import { MeasuredHost } from '../../simulation/cluster/measured-host.ts';
 import type { SimHost } from '../../simulation/cluster/sim-host.ts';
@@ -236,6 +237,19 @@ describe('metrics of one member', () => {
       held = Buffer.alloc(256 * mebibyte, 1);
     },
   });
+
+  const objects: object[] = [];
+  moves(['lockstep_heap_used_bytes', 'lockstep_heap_live_bytes'], 'objects that stay in use', {
+    member,
+    cause: async () => {
+      const { heapUsed } = process.memoryUsage();
+      // More than all the garbage that the collection can free.
+      for (let bytes = 0; bytes < heapUsed; bytes += mebibyte)
+        objects.push(new Array(mebibyte / 8).fill(0));
+      collectGarbage();
+    },
+  });
+  after(() => objects.splice(0));
 
   const files: FileHandle[] = [];
   moves(['process_open_fds'], 'opened files', {

@@ -22,6 +22,24 @@ export const processMetrics: readonly Metric<ProcessReadings>[] = [
     read: (process) => process.residentBytes,
   },
   {
+    name: 'lockstep_heap_used_bytes',
+    type: 'gauge',
+    help: "Size of the JavaScript heap's old generation, including garbage, in bytes.",
+    read: ({ heap }) => heap.usedBytes,
+  },
+  {
+    name: 'lockstep_heap_live_bytes',
+    type: 'gauge',
+    help: 'Size of the old generation after the last full garbage collection, in bytes. Absent until the first one.',
+    read: ({ heap }) => heap.liveBytes ?? [],
+  },
+  {
+    name: 'lockstep_heap_limit_bytes',
+    type: 'gauge',
+    help: 'Size of the old generation at which the process runs out of memory, in bytes.',
+    read: ({ heap }) => heap.limitBytes,
+  },
+  {
     name: 'process_cpu_seconds_total',
     type: 'counter',
     help: 'Total user and system CPU time across all threads, in seconds.',
