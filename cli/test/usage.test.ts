@@ -56,8 +56,10 @@ test('names cannot control the terminal or flood it', async (t) => {
 
 test('an older member or etcd gets an explanation', async (t) => {
   const { member, run } = await start(t);
-  member.failNext('maintenance.usage', 'unsupported');
-  const { exitCode, stderr } = await run();
-  assert.equal(exitCode, 1);
-  assert.match(stderr, /requires Lockstep 3\.0 or later/);
+  for (const code of ['unknown_method', 'unsupported'] as const) {
+    member.failNext('maintenance.usage', code);
+    const { exitCode, stderr } = await run();
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /requires Lockstep 3\.0 or later/);
+  }
 });

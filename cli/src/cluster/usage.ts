@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/client';
+import { LockstepError, Maintenance } from '@lockstep/client';
 import { readUsage } from '@lockstep/client/internal';
 import type { UsageResult, WireBytes, WireUsage } from '@lockstep/client/internal/protocol';
 import {
@@ -12,14 +12,19 @@ import {
 } from '../framework/index.ts';
 import { formatBytes } from '../snapshots/format-bytes.ts';
 
+/** Counting yields to all other requests, so a busy member with millions of keys needs a while. */
+const countingMsMax = 60_000;
 const nameLengthMax = 200;
 /** Longer folder names push only their own row's last column to the right. */
 const alignedLengthMax = 40;
 
 export async function showUsage(context: Context, prefix: string): Promise<Answer> {
-  const result = await withClient(context, (client) =>
-    readUsage(client, prefix).catch(explainUnsupported),
-  );
+  const result = await withClient(context, async (client) => {
+    // An unreachable member fails this call within the ordinary timeout.
+    await new Maintenance(client).status();
+    const timeoutMs = Math.max(context.timeoutMs, countingMsMax);
+    return readUsage(client, prefix, { timeoutMs }).catch(explainUnsupported);
+  });
   const table = tableOf(result);
   return {
     json: result,
@@ -30,7 +35,8 @@ export async function showUsage(context: Context, prefix: string): Promise<Answe
 }
 
 function explainUnsupported(error: unknown): never {
-  if (!(error instanceof LockstepError && error.code === 'unsupported')) throw error;
+  const code = error instanceof LockstepError ? error.code : undefined;
+  if (code !== 'unsupported' && code !== 'unknown_method') throw error;
   throw new Error(
     'cannot show usage: this requires Lockstep 3.0 or later on the member and on any gateway, and etcd does not report it\n' +
       '  to count the keys of one folder, run: lockstep get FOLDER --prefix --count-only',
