@@ -451,6 +451,7 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ['--hosts a:1', /--hosts contains "a:1", which is not a hostname or IP address/],
     ['x', 'dev takes no arguments'],
   ],
+  usage: [['a/ b/', 'usage takes at most 1 argument; got 2']],
   compact: [
     ['', "missing required argument 'revision'"],
     ['1 2', 'compact takes at most 1 argument; got 2'],
