@@ -33,7 +33,7 @@ test('a leak crosses the threshold of the alert before the heap runs out', () =>
       const { liveBytes, limitBytes } = meter.read();
       if (liveBytes / limitBytes > 0.8) break;
     }`;
-  const flags = ['--max-old-space-size=128', '--max-semi-space-size=8', '--input-type=module'];
+  const flags = ['--max-old-space-size=128', '--max-semi-space-size=16', '--input-type=module'];
   const { status, stderr } = spawnSync(process.execPath, [...flags, '--eval', script], {
     encoding: 'utf8',
   });
