@@ -8,10 +8,11 @@ import { manifestIn, root } from './libraries.js';
 const client = join(root, 'client');
 let script;
 
-/** The script's client starts no thread or guardian of its own. */
+/** The script's client starts no thread or guardian of its own, and parses no requests. */
 const omitUnusedParts = {
   name: 'omit-unused-parts',
-  setup({ onResolve }) {
+  setup({ onResolve, onLoad }) {
+    onLoad({ filter: /protocol.(params|parse-request)\.ts$/ }, () => ({ contents: 'export {};' }));
     onResolve(
       { filter: /(guardian-node\.ts|renewal-thread-node\.ts|#embedded-script)$/ },
       ({ kind }) => (kind === 'dynamic-import' ? { path: 'unused', external: true } : undefined),
