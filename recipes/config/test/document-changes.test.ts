@@ -112,16 +112,17 @@ test('a value shares no field with the schema, even one that is named by a symbo
 });
 
 /** Starts an async listener whose calls last until the test finishes them. */
-async function startSlowListener(t) {
+async function startSlowListener(t, { isAsync = false } = {}) {
   const { cluster, open, put } = await startFolder(t, { limit: '0' });
   const live = await open({});
   const calls = [];
   const pending = [];
-  const unsubscribe = live.onChange((value, previous) => {
+  const listener = (value, previous) => {
     calls.push(`${previous.limit}>${value.limit}`);
     pending.push(Promise.withResolvers());
     return pending.at(-1).promise;
-  });
+  };
+  const unsubscribe = live.onChange(isAsync ? async (...values) => listener(...values) : listener);
   const change = async (...limits) => {
     for (const limit of limits) await put({ limit: `${limit}` });
   };
@@ -142,11 +143,13 @@ for (const [name, limits, order, repeated] of [
   ['the value has changed back', [1, 2, 1], [2, 1, 0], []],
 ]) {
   test(`an async listener gets ${repeated.length} extra calls if ${name}`, async (t) => {
-    const { calls, change, finish } = await startSlowListener(t);
-    await change(...limits);
-    assert.equal(calls.length, limits.length);
-    await finish(...order);
-    assert.deepEqual(calls.slice(limits.length), repeated);
+    for (const isAsync of [true, false]) {
+      const { calls, change, finish } = await startSlowListener(t, { isAsync });
+      await change(...limits);
+      assert.equal(calls.length, limits.length);
+      await finish(...order);
+      assert.deepEqual(calls.slice(limits.length), repeated);
+    }
   });
 }
 
@@ -161,7 +164,7 @@ test('an async listener is not called again after unsubscribing or closing', asy
 });
 
 test('an outdated call that rejects is repeated, and its rejection stays unhandled', async (t) => {
-  const { calls, pending, change, finish } = await startSlowListener(t);
+  const { calls, pending, change, finish } = await startSlowListener(t, { isAsync: true });
   await change(1, 2);
   await finish(1);
   // The test runner's own listener would fail the test.
@@ -187,4 +190,15 @@ test('a rejection that the program handles stays handled, if no calls overlap', 
   }
   // An unhandled rejection would fail this test.
   assert.deepEqual(calls, ['0>1', '1>2', '2>3']);
+});
+
+test('overlapping calls whose promises the program may handle only cause a warning', async (t) => {
+  const warnings = warningsOf(t);
+  const { pending, change, finish } = await startSlowListener(t);
+  await change(1, 2, 3);
+  pending[0].reject(AbortSignal.abort().reason);
+  pending[1].reject(new Error('cannot connect'));
+  await finish(2);
+  assert.equal(warnings.length, 1);
+  assert.match(String(warnings[0]), /onChange listener failed/);
 });
