@@ -18,8 +18,8 @@ export const clientsCommand = defineCommand({
   options: { '--limit <count>': 'maximum number of connections (default: 100)' },
   help: `
 This requires the root role. Rates are averages over the last 30 to 60 seconds. A client names its
-own program and host, so trust only its user and address. A gateway lists its own clients, and is a
-single client to the members. The JSON output has the keys of each connection's watches.`,
+own program and host, so trust only its user and address. A gateway lists its own clients, which the
+members cannot see. The JSON output has the keys of each connection's watches.`,
   examples: 'lockstep clients\nlockstep clients --limit 5 --output json',
   table: true,
   async run(context, { limit: given }) {

@@ -108,7 +108,7 @@ test('[W-111] a member says that a gateway hides readers', async (t) => {
   await expect(load(member, 2), 0, /1 of 1 reader/);
   await using _behind = await LiveDocument.open(connect(t, gateways[0]), 'app/');
   await expect(load(member, 3), 6, /1 of 1 reader.*a gateway watches the folder/s);
-  await expect(run(member, 'clients'), 0, / grpc /);
+  await expect(run(member, 'clients'), 0, /\ngateway or migration .* grpc /);
   await expect(load(gateways[0], 4), 6, /1 of 1 reader.*this endpoint is a gateway/s);
 });
 

@@ -13,8 +13,11 @@ import { printable, printableText } from './printable.ts';
 import type { JudgedReader } from './reader-status.ts';
 
 /** For example `billing.js on web-1, pid 812`. */
-export function programText({ program, host, pid, isBrowser }: ClientIdentity): string {
-  if (isBrowser) return 'browser';
+export function programText(client: ClientIdentity & Partial<Pick<ClientInfo, 'api'>>): string {
+  const { program, host, pid } = client;
+  if (client.isBrowser) return 'browser';
+  // Every gRPC library names itself, but Lockstep's own client of etcd's API doesn't.
+  if (client.api === 'grpc' && program === undefined) return 'gateway or migration';
   const place = `${host === undefined ? '' : ` on ${host}`}${pid === undefined ? '' : `, pid ${pid}`}`;
   return printableText((program ?? 'unnamed program') + place);
 }
