@@ -112,17 +112,16 @@ test('a value shares no field with the schema, even one that is named by a symbo
 });
 
 /** Starts an async listener whose calls last until the test finishes them. */
-async function startSlowListener(t, { isAsync = false } = {}) {
+async function startSlowListener(t) {
   const { cluster, open, put } = await startFolder(t, { limit: '0' });
   const live = await open({});
   const calls = [];
   const pending = [];
-  const listener = (value, previous) => {
+  const unsubscribe = live.onChange((value, previous) => {
     calls.push(`${previous.limit}>${value.limit}`);
     pending.push(Promise.withResolvers());
     return pending.at(-1).promise;
-  };
-  const unsubscribe = live.onChange(isAsync ? async (...values) => listener(...values) : listener);
+  });
   const change = async (...limits) => {
     for (const limit of limits) await put({ limit: `${limit}` });
   };
@@ -143,13 +142,11 @@ for (const [name, limits, order, repeated] of [
   ['the value has changed back', [1, 2, 1], [2, 1, 0], []],
 ]) {
   test(`an async listener gets ${repeated.length} extra calls if ${name}`, async (t) => {
-    for (const isAsync of [true, false]) {
-      const { calls, change, finish } = await startSlowListener(t, { isAsync });
-      await change(...limits);
-      assert.equal(calls.length, limits.length);
-      await finish(...order);
-      assert.deepEqual(calls.slice(limits.length), repeated);
-    }
+    const { calls, change, finish } = await startSlowListener(t);
+    await change(...limits);
+    assert.equal(calls.length, limits.length);
+    await finish(...order);
+    assert.deepEqual(calls.slice(limits.length), repeated);
   });
 }
 
@@ -164,7 +161,7 @@ test('an async listener is not called again after unsubscribing or closing', asy
 });
 
 test('an outdated call that rejects is repeated, and its rejection stays unhandled', async (t) => {
-  const { calls, pending, change, finish } = await startSlowListener(t, { isAsync: true });
+  const { calls, pending, change, finish } = await startSlowListener(t);
   await change(1, 2);
   await finish(1);
   // The test runner's own listener would fail the test.
@@ -192,13 +189,11 @@ test('a rejection that the program handles stays handled, if no calls overlap', 
   assert.deepEqual(calls, ['0>1', '1>2', '2>3']);
 });
 
-test('overlapping calls whose promises the program may handle only cause a warning', async (t) => {
-  const warnings = warningsOf(t);
-  const { pending, change, finish } = await startSlowListener(t);
-  await change(1, 2, 3);
+test('a listener may cancel its previous call', async (t) => {
+  const { calls, pending, change, finish } = await startSlowListener(t);
+  await change(1, 2);
+  // An unhandled rejection would fail this test.
   pending[0].reject(AbortSignal.abort().reason);
-  pending[1].reject(new Error('cannot connect'));
-  await finish(2);
-  assert.equal(warnings.length, 1);
-  assert.match(String(warnings[0]), /onChange listener failed/);
+  await finish(1);
+  assert.deepEqual(calls, ['0>1', '1>2']);
 });

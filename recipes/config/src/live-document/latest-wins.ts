@@ -1,5 +1,3 @@
-import { warnWithCause } from '@lockstep/client/internal';
-
 export interface ListenerSource<Value> {
   /** Returns the value that the listener should end up with, or undefined after it has left. */
   latest(): { readonly value: Value } | undefined;
@@ -14,21 +12,24 @@ interface Call<Value> {
 /**
  * Wraps a listener, and calls it again if its last pending call settles with an outdated value.
  *
- * Waiting for a promise hides its rejection. Only we have an async function's promise, so that
- * rejection is raised again. Another function may return a promise that the program handles, so it
- * is waited for only if calls overlap, and its rejection is then a warning.
+ * Waiting for a promise hides its rejection, which must then be raised again even if the program
+ * handles it. A call is therefore waited for only if it overlaps another.
  */
 export function withLatestWinning<Value>(
   listener: (value: Value, previous: Value) => unknown,
   source: ListenerSource<Value>,
 ): (value: Value, previous: Value) => void {
-  const isAsync = Object(listener)[Symbol.toStringTag] === 'AsyncFunction';
   let awaitedCalls = 0;
   /** The last call, if it overlapped no other. */
   let alone: Call<Value> | undefined;
+  let newestResult: unknown;
   const wait = ({ value, result }: Call<Value>): void => {
     awaitedCalls++;
-    void (isAsync ? result : result.catch(warnOfRejection)).finally(() => {
+    const raise = (reason: unknown): void => {
+      // Canceling the previous call is a common way to handle a change.
+      if (result === newestResult || Object(reason).name !== 'AbortError') throw reason;
+    };
+    void result.catch(raise).finally(() => {
       const latest = --awaitedCalls === 0 ? source.latest() : undefined;
       if (latest !== undefined && !source.isSame(latest.value, value)) call(latest.value, value);
     });
@@ -37,25 +38,16 @@ export function withLatestWinning<Value>(
     const earlier = alone;
     alone = undefined;
     if (earlier !== undefined && (await isPending(earlier.result))) wait(earlier);
-    if (recent !== undefined && (isAsync || awaitedCalls > 0)) wait(recent);
+    if (recent !== undefined && awaitedCalls > 0) wait(recent);
     else alone = recent;
   };
   const call = (value: Value, previous: Value): void => {
     const result = listener(value, previous);
+    newestResult = result;
     // Other thenables are left alone, because `then` starts some of them, such as query builders.
     void follow(result instanceof Promise ? { value, result } : undefined);
   };
   return call;
-}
-
-function warnOfRejection(reason: unknown): void {
-  // Canceling the previous call is a common way to handle a change.
-  if (Object(reason).name === 'AbortError') return;
-  warnWithCause(
-    'a call of an onChange listener failed while it overlapped another',
-    'LOCKSTEP_LISTENER_FAILED',
-    reason instanceof Error ? reason : new Error(String(reason)),
-  );
 }
 
 async function isPending(promise: Promise<unknown>): Promise<boolean> {
