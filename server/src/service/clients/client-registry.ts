@@ -24,7 +24,7 @@ export interface LocalReaders {
 /** Rates are averaged over one to two of these periods. */
 const ticksPerSample = 30;
 /** The size of one member's answer as JSON. */
-const answerLengthMax = 3 * 1024 * 1024;
+const answerLengthMax = 4 * 1024 * 1024;
 /** A list yields to other requests after this long. */
 const stepMs = 4;
 
