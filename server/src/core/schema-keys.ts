@@ -23,7 +23,7 @@ export const keysBelowMax = 1_000;
 
 /** Checking a put against imported documents grows with the square of the key's depth. */
 export function isTooDeep(key: string): boolean {
-  return /^(?:[^/]*\/){33}/.test(key);
+  return key.length > 32 && /^(?:[^/]*\/){33}/.test(key);
 }
 
 /** Returns the range of all keys under `prefix`, which must end with "/". */

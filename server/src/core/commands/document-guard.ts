@@ -5,7 +5,13 @@
  */
 import type { ByteString } from '@lockstep/client/protocol';
 import { emptyBytes, isTombstone, noLease, type PutRequest } from '../model.ts';
-import { fieldOf, isObject, parsedJson, type RecordedName } from '../mvcc/imported-folders.ts';
+import {
+  fieldOf,
+  type ImportedFolder,
+  isObject,
+  parsedJson,
+  type RecordedName,
+} from '../mvcc/imported-folders.ts';
 import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { folderRange, keysBelowMax, metadataKeyName } from '../schema-keys.ts';
@@ -21,51 +27,56 @@ const isJson = (name: RecordedName): boolean => isValue(name) && !isString(name)
 export function needsDocumentCheck(store: MvccStore, envelope: Envelope): boolean {
   const { command, checkedRevision } = envelope;
   if (command.type !== 'put') return false;
-  const start = store.importedFolders.startOfName(command.key);
-  if (start < 0 || !mayConflict(store, command, start)) return false;
+  const around = store.importedFolders.around(command.key);
+  if (around.length === 0 || !mayConflict(store, command, around)) return false;
   if (checkedRevision === 0 || checkedRevision < store.compactRevision) return true;
   return hasChangedNear(store, command.key, checkedRevision);
 }
 
-/** @param start where the key's name in the outermost imported folder begins. */
-function mayConflict(store: MvccStore, put: PutRequest, start: number): boolean {
+function mayConflict(
+  store: MvccStore,
+  put: PutRequest,
+  around: readonly ImportedFolder[],
+): boolean {
   const { key } = put;
   const folders = store.importedFolders;
+  if (folders.staysParsed && !folders.isOnRecordedPath(key, around)) return false;
   const stored = store.get(key);
   const old = stored?.lease === noLease ? stored.value : undefined;
   if ((put.ignoreLease ? (stored?.lease ?? noLease) : put.lease) !== noLease)
-    return old !== undefined && folders.recorded(key).some(isValue);
+    return old !== undefined && folders.recorded(key, around).some(isValue);
   const value = put.ignoreValue ? (stored?.value ?? '') : put.value;
   const losesType =
     old !== undefined &&
     !booleanOrNumber.test(value) &&
     booleanOrNumber.test(old) &&
-    folders.recorded(key).some(isJson) &&
+    folders.recorded(key, around).some(isJson) &&
     parsedJson(value) === undefined;
   if (losesType) return true;
-  const isHidden = isBelowValue(store, key, start);
+  // Readers see a recorded value that exists whatever is around it, but keys below can add fields.
+  const isListed = (): boolean => old !== undefined && folders.recorded(key, around).some(isValue);
+  const hasFields = objectOrNull.test(old ?? '') || objectOrNull.test(value);
+  if (folders.staysParsed && !hasFields && isListed()) return false;
+  const isHidden = isBelowValue(store, key, around);
   const isSection = hasSettingBelow(store, key);
   if (!isHidden && !isSection) return false;
-  const recorded = folders.recorded(key);
-  // Readers see a recorded value that exists whatever is around it, but keys below can add fields.
-  if (old !== undefined && recorded.some(isValue))
-    return isSection && (objectOrNull.test(old) || objectOrNull.test(value));
-  return isHidden || recorded.length > 0;
+  if (isListed()) return isSection && hasFields;
+  return isHidden || folders.recorded(key, around).length > 0;
 }
 
 /** Returns whether a key above, with a recorded name, has a value that leaves no place for it. */
-function isBelowValue(store: MvccStore, key: string, start: number): boolean {
-  for (let end = key.indexOf('/', start); end >= 0; end = key.indexOf('/', end + 1)) {
+function isBelowValue(store: MvccStore, key: string, around: readonly ImportedFolder[]): boolean {
+  for (let end = key.indexOf('/', around[0]?.start); end >= 0; end = key.indexOf('/', end + 1)) {
     const above = store.get(key.slice(0, end) as ByteString);
     if (above?.lease !== noLease) continue;
-    const recorded = store.importedFolders.recorded(above.key);
+    const recorded = store.importedFolders.recorded(above.key, around);
     if (recorded.length === 0) continue;
     if (recorded.some(isString) || !objectOrNull.test(above.value)) return true;
     const value = parsedJson(above.value);
     if (!hasPlaceFor(value, key.slice(end + 1).split('/'))) return true;
     // A recorded name would displace the whole object.
     const hasFields = isObject(value) && Object.keys(value).length > 0;
-    if (hasFields && store.importedFolders.recorded(key).length > 0) return true;
+    if (hasFields && store.importedFolders.recorded(key, around).length > 0) return true;
   }
   return false;
 }

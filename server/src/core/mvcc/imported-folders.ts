@@ -5,73 +5,93 @@ import { isTooDeep, metadataKeyName } from '../schema-keys.ts';
 type TypeTag = number | null | readonly unknown[];
 export type RecordedName = TypeTag | 'section';
 
-const noNames: readonly RecordedName[] = [];
 /** The total length of the type metadata that is kept parsed. */
 const parsedLengthMax = 4 * 1024 * 1024;
 
+export interface ImportedFolder {
+  /** The length of the folder's prefix. */
+  readonly start: number;
+  readonly metadata: string;
+  /** The tree of names in the metadata, or null if it has none. Undefined until it is parsed. */
+  names: unknown;
+}
+
+const noFolders: readonly ImportedFolder[] = [];
+
 /** The folders that have type metadata, and the names that imports recorded in it. */
 export class ImportedFolders {
-  readonly #metadata = new Map<string, string>();
-  readonly #parsed = new Map<string, unknown>();
+  readonly #folders = new Map<string, ImportedFolder>();
   #parsedLength = 0;
+  #totalLength = 0;
+
+  /** Whether all the metadata stays parsed, which makes asking it faster than asking the store. */
+  get staysParsed(): boolean {
+    return this.#totalLength <= parsedLengthMax;
+  }
 
   /** Must be called with each new version of a key. */
   written(kv: KeyValue): void {
     if (!kv.key.endsWith(metadataKeyName)) return;
-    const folder = kv.key.slice(0, -metadataKeyName.length);
-    this.#parsed.delete(folder);
-    if (isTombstone(kv)) this.#metadata.delete(folder);
-    else this.#metadata.set(folder, kv.value);
+    const prefix = kv.key.slice(0, -metadataKeyName.length);
+    const old = this.#folders.get(prefix);
+    if (old?.names !== undefined) this.#parsedLength -= old.metadata.length;
+    this.#totalLength += kv.value.length - (old?.metadata.length ?? 0);
+    if (isTombstone(kv)) this.#folders.delete(prefix);
+    else this.#folders.set(prefix, { start: prefix.length, metadata: kv.value, names: undefined });
   }
 
-  /**
-   * Returns the length of the outermost imported folder that contains the key, or -1 if there is
-   * none or the key is nested too deeply.
-   */
-  startOfName(key: string): number {
-    if (this.#metadata.size === 0 || isTooDeep(key)) return -1;
-    let start = 0;
-    while (!this.#metadata.has(key.slice(0, start))) {
-      start = key.indexOf('/', start) + 1;
-      if (start === 0) return -1;
+  /** Returns the folders around a key, outermost first, or none if it is nested too deeply. */
+  around(key: string): readonly ImportedFolder[] {
+    if (this.#folders.size === 0 || isTooDeep(key)) return noFolders;
+    let found = noFolders;
+    for (let start = 0; start >= 0; start = key.indexOf('/', start) + 1 || -1) {
+      const folder = this.#folders.get(key.slice(0, start));
+      if (folder !== undefined) found = [...found, folder];
     }
-    return start;
-  }
-
-  /** Returns what the metadata of each enclosing folder says about a key. */
-  recorded(key: string): readonly RecordedName[] {
-    const found: RecordedName[] = [];
-    let start = 0;
-    do {
-      found.push(...recordedIn(this.#namesOf(key.slice(0, start)), key.slice(start)));
-      start = key.indexOf('/', start) + 1;
-    } while (start > 0);
     return found;
   }
 
-  #namesOf(folder: string): unknown {
-    const text = this.#metadata.get(folder);
-    if (text !== undefined && !this.#parsed.has(folder)) {
-      if (this.#parsedLength > parsedLengthMax) {
-        this.#parsed.clear();
-        this.#parsedLength = 0;
-      }
-      this.#parsedLength += text.length;
-      this.#parsed.set(folder, fieldOf(parsedJson(text), 'shape'));
+  /** Returns what the metadata of these folders says about a key. */
+  recorded(key: string, folders: readonly ImportedFolder[]): readonly RecordedName[] {
+    const found: RecordedName[] = [];
+    for (const folder of folders) {
+      if (folder.start <= key.length)
+        collectRecords(this.#namesOf(folder), key.slice(folder.start), found);
     }
-    return this.#parsed.get(folder);
+    return found;
+  }
+
+  /** Returns whether one of the folders records the key or a name above it. */
+  isOnRecordedPath(key: string, folders: readonly ImportedFolder[]): boolean {
+    for (const folder of folders) {
+      const names = this.#namesOf(folder);
+      const { start } = folder;
+      for (let end = key.indexOf('/', start); end >= 0; end = key.indexOf('/', end + 1))
+        if (fieldOf(names, key.slice(start, end)) !== undefined) return true;
+      if (fieldOf(names, key.slice(start)) !== undefined) return true;
+    }
+    return false;
+  }
+
+  #namesOf(folder: ImportedFolder): unknown {
+    if (folder.names !== undefined) return folder.names;
+    if (this.#parsedLength > parsedLengthMax) {
+      for (const other of this.#folders.values()) other.names = undefined;
+      this.#parsedLength = 0;
+    }
+    this.#parsedLength += folder.metadata.length;
+    folder.names = fieldOf(parsedJson(folder.metadata), 'shape') ?? null;
+    return folder.names;
   }
 }
 
 /** A field's name may contain slashes, so a key can match several paths in the tree. */
-function recordedIn(names: unknown, name: string): readonly RecordedName[] {
-  if (!isObject(names)) return noNames;
+function collectRecords(names: unknown, name: string, found: RecordedName[]): void {
+  if (!isObject(names)) return;
   const own = fieldOf(names, name);
-  const found: RecordedName[] = [];
   if (own !== undefined) found.push(isObject(own) ? 'section' : (own as TypeTag));
   for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1))
-    found.push(...recordedIn(fieldOf(names, name.slice(0, end)), name.slice(end + 1)));
-  return found;
+    collectRecords(fieldOf(names, name.slice(0, end)), name.slice(end + 1), found);
 }
 
 /** Returns undefined if the text is not JSON. */
