@@ -52,7 +52,9 @@ members cannot see. The JSON output has the keys of each connection's watches.`,
       text: () => columns(head, clients.map(rowOf)),
       table: () => ({ head, rows: clients.map(rowOf) }),
       notes:
-        count > limit ? [`showing ${clients.length} of ${count} connections; raise --limit for more`] : [],
+        count > limit
+          ? [`showing ${clients.length} of ${count} connections; raise --limit for more`]
+          : [],
       warnings: blindSpotsOf(result),
     };
   },
