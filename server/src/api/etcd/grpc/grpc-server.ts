@@ -43,7 +43,7 @@ export interface GrpcServerOptions {
   readonly setup: GrpcCallSetup;
   /** Returns the common name of the client's verified certificate, if any. */
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
-  connectionOf(socket: Socket, headers: ClientHeaders): ClientConnection;
+  connectionOf?(socket: Socket, headers: ClientHeaders): ClientConnection;
   /** Handles a stream that is not a gRPC call. */
   other(stream: Http2Stream, socket: Socket): void;
 }
@@ -162,7 +162,7 @@ export class GrpcServer {
       this.#options.other(stream, connection.socket);
       return;
     }
-    connection.client ??= this.#options.connectionOf(connection.socket, stream.headers);
+    connection.client ??= this.#options.connectionOf?.(connection.socket, stream.headers);
     const path = stream.headers[':path'] ?? '';
     const method = this.#methods.get(path);
     const Call = method === undefined || method.kind === 'unary' ? UnaryCall : StreamedCall;
