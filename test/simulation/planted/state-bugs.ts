@@ -133,9 +133,8 @@ export const stateBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${core}/state-machine.ts`,
-        find: 'if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: noEvents };',
-        replace:
-          'if (mayRead(this.auth.state, envelope, known.reply)) return { reply: known.reply, events: noEvents };',
+        find: 'return { ...known, events: noEvents };',
+        replace: 'return { reply: known.reply, events: noEvents };',
       },
     ],
     effect: 'A repeated mutation is answered with the current revision instead of its own.',
