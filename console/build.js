@@ -22,6 +22,23 @@ const prepareSources = {
   },
 };
 
+// esbuild makes a file for each set of entry points that share code, which would split the first
+// load into twenty that compress badly. If every lazy module imports the page, there is one set.
+const keepFirstLoadWhole = {
+  name: 'keep-first-load-whole',
+  setup(builder) {
+    builder.onResolve({ filter: /./ }, async ({ kind, path, resolveDir }) => {
+      if (kind !== 'dynamic-import') return undefined;
+      const resolved = await builder.resolve(path, { kind: 'import-statement', resolveDir });
+      return { path: resolved.path, namespace: 'lazy', errors: resolved.errors };
+    });
+    builder.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+      contents: `import './main.ts'; export * from ${JSON.stringify(path)};`,
+      resolveDir: fileURLToPath(from),
+    }));
+  },
+};
+
 function bundle(entries, options) {
   return build({
     entryPoints: Object.entries(entries).map(([source, out]) => ({
@@ -49,7 +66,13 @@ const { metafile } = await bundle(
   { 'main.ts': 'console', 'console.css': 'console' },
   // Each module that is imported with `import()` becomes a file of its own, and so does the code
   // that several share.
-  { format: 'esm', splitting: true, chunkNames: 'console-[name]-[hash]', metafile: true },
+  {
+    format: 'esm',
+    splitting: true,
+    chunkNames: 'console-[name]-[hash]',
+    metafile: true,
+    plugins: [keepFirstLoadWhole, prepareSources],
+  },
 );
 await bundle(
   { 'start.ts': 'console-start', 'editor/schema-worker.ts': 'console-schema-worker' },
