@@ -1,6 +1,7 @@
 /** What a document remembers between changes must never show in its result. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { op } from '@lockstep/client';
 import { LayoutCache, Schema } from '@lockstep/editing/schema';
 import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
@@ -49,7 +50,9 @@ test('after any changes, a document equals one opened afresh, and its earlier va
     const held = [];
     for (let step = 0; step < 40; step++) {
       const [key, value] = randomChange(random, [...keys]);
-      await settle(value === undefined ? root.delete(key) : root.put(key, value));
+      // Unlike a put, a transaction may write keys that conflict.
+      const write = value === undefined ? op.delete(key) : op.put(key, value);
+      await settle(root.txn({ success: [write] }));
       if (value === undefined) keys.delete(key);
       else keys.add(key);
 

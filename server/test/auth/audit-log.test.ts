@@ -20,7 +20,7 @@ test('every method for users, roles or members is audited, unless it only reads'
   const others = methodNames.filter((name) => /^(auth|cluster)\./.test(name) && !isAudited(name));
   assert.deepEqual(others.toSorted(), [
     ...['auth.login', 'auth.roleGet', 'auth.roleList', 'auth.status', 'auth.userGet'],
-    ...['auth.userList', 'cluster.members'],
+    ...['auth.userList', 'cluster.clients', 'cluster.members', 'cluster.readers'],
   ]);
 });
 

@@ -199,7 +199,11 @@ describe('the peer port', () => {
         const got = await taken(port, bytes, links);
         // A mutation may duplicate or move a whole frame.
         const known = new Set(sent.map((frame) => Buffer.from(frame).toString('hex')));
-        for (const frame of got) assert.ok(known.has(Buffer.from(frame).toString('hex')));
+        for (const frame of got) {
+          // Eight zero bytes are an intact empty frame, which the member can't decode.
+          if (frame.length === 0) assert.throws(() => decodeFrame(frame));
+          else assert.ok(known.has(Buffer.from(frame).toString('hex')));
+        }
         if (got.length < sent.length) changed++;
       });
       assert.ok(changed > fuzzRuns(120) / 4);

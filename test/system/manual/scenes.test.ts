@@ -322,6 +322,29 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
+  scene(
+    'finds a reader and its connection',
+    [
+      'docs/guide/watch-config.md: Check that a change arrived',
+      'docs/operate/monitoring.md: Find the client that causes the load',
+    ],
+    async (shell, readers, clients) => {
+      await shell.serveNewCluster();
+      const program = [
+        `import { Client, LiveDocument } from '${root}/dist/index.js';`,
+        "await LiveDocument.open(Client.fromEnv(), 'app/');",
+      ];
+      writeFileSync(`${shell.folder}/shop.mjs`, program.join('\n'));
+      shell.start('node shop.mjs');
+      await eventually(
+        shell,
+        commandsOf(readers)[0],
+        /shop\.mjs on .* up to date\n1 reader checked/,
+      );
+      assert.match(await shell.run(commandsOf(clients)[0]), /shop\.mjs on .* websocket /);
+    },
+  );
+
   const fleetLock = 'docs/reboots/fleetlock.md';
   scene(
     'grants a slot by FleetLock',
