@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
+import { basename } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { clientsOf } from '@lockstep/client/internal';
@@ -10,6 +12,7 @@ import { openApis } from '../../support/members/apis.ts';
 import { until } from '../../support/processes/processes.ts';
 import { warningsOf } from '../../support/warnings.ts';
 
+const ownName = RegExp.escape(`${basename(process.argv[1])} on ${hostname()}, pid ${process.pid}`);
 const schema = z.object({ db: z.object({ pool: z.number().max(50) }), limit: z.number().max(9) });
 
 async function start(t: TestContext) {
@@ -54,7 +57,7 @@ test('--wait is unconfirmed without readers, and succeeds once they have the cha
     assert.match(text, /2 of 2 readers up to date/);
   }
   assert.match((await run('readers app')).text, /app\/db\/ +\d+ +up to date\n2 readers checked/);
-  assert.match((await run('clients')).text, /^PROGRAM.*\nimport-wait\.test\.ts on .*, pid \d+ /);
+  assert.match((await run('clients')).text, new RegExp(`^PROGRAM.*\n${ownName} `));
 });
 
 test('a rejected import fails each time, until the printed command undoes it', async (t) => {
@@ -64,7 +67,7 @@ test('a rejected import fails each time, until the printed command undoes it', a
   for (let count = 0; count < 2; count++) {
     const { exitCode, text } = await load({ db: { pool: 99 }, limit: 1 });
     assert.equal(exitCode, 5, text);
-    assert.match(text, /1 reader rejected app\/db\/pool:\n {2}import-wait\.test\.ts on /);
+    assert.match(text, new RegExp(`1 reader rejected app/db/pool:\n {2}${ownName} `));
     commands.add(/To undo th.*: lockstep (.*)/.exec(text)[1]);
   }
   assert.match((await run('readers app')).text, /rejects app\/db\/pool/);

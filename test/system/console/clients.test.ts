@@ -18,7 +18,9 @@ describe('clients and readers in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'members');
     await page.getByRole('link', { name: 'Clients', exact: true }).click();
     const rows = page.locator('.clients tbody');
-    await rows.filter({ hasText: /clients\.test\.ts on .*kv\.range orders\//s }).waitFor();
+    await rows
+      .filter({ hasText: new RegExp(`pid ${process.pid}.*kv.range orders/`, 's') })
+      .waitFor();
     await rows.filter({ hasText: headers['user-agent'] }).waitFor();
     await rows.filter({ hasText: 'browser' }).first().waitFor();
     assert.equal(await page.locator('.clients img').count(), 0);

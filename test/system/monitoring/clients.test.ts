@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
+import { basename } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { clientsOf, readersOf } from '@lockstep/client/internal';
@@ -64,7 +65,7 @@ test('[W-109] the busiest client comes first, with its program and last request'
     [first.api, first.program, first.host, first.pid, first.lastRequest],
     [
       'websocket',
-      'clients.test.ts',
+      basename(process.argv[1]),
       hostname(),
       process.pid,
       { method: 'kv.range', key: 'orders/' },

@@ -60,7 +60,7 @@ test('[W-109] any upgraded member answers for the cluster', { skip: noHistory },
   await using atC = await LiveDocument.open(connect(t, c), 'app/', { schema });
   await until('b answers', async () => /1 reader checked/.test((await run(a, 'readers app')).text));
   await expect(load(a, 2), 6, /1 of 1 reader up to date.*member c runs an older version/s);
-  await expect(run(a, 'clients'), 0, /\.test\.ts on .* b +websocket.*member c runs an older/s);
+  await expect(run(a, 'clients'), 0, /, pid \d+ .* b +websocket.*member c runs an older/s);
   await until('the reader at c has the change', () => atC.value.pool === 2);
   assert.doesNotMatch(a.program.stdout, /invalid frame/);
 
