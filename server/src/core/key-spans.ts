@@ -19,6 +19,12 @@ export function singleKeySpan(key: ByteString): KeySpan {
   return { start: key, end: `${key}\0` };
 }
 
+/** Returns true if each span starts before the other ends. */
+export function overlap(left: KeySpan, right: KeySpan): boolean {
+  const startsBeforeEnd = (a: KeySpan, b: KeySpan) => b.end === undefined || a.start < b.end;
+  return startsBeforeEnd(left, right) && startsBeforeEnd(right, left);
+}
+
 /** Merges overlapping and adjacent spans, and sorts them. */
 export function mergeSpans(spans: KeySpan[]): readonly KeySpan[] {
   const united: KeySpan[] = [];

@@ -1,5 +1,5 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
-import { type KeySpan, singleKeySpan, spanOf } from '../../core/key-spans.ts';
+import { overlap, singleKeySpan, spanOf } from '../../core/key-spans.ts';
 import { putReplyMessage, rangeMessage } from '../../core/messages/requests.ts';
 import { emptyBytes } from '../../core/model.ts';
 import type {
@@ -163,11 +163,6 @@ function writesTo(operations: readonly TxnOperation[], range: KeyRange): boolean
     if (type === 'put') return overlap(singleKeySpan(request.key), read);
     return type === 'deleteRange' && overlap(spanOf(request), read);
   });
-}
-
-function overlap(left: KeySpan, right: KeySpan): boolean {
-  const startsBeforeEnd = (a: KeySpan, b: KeySpan) => b.end === undefined || a.start < b.end;
-  return startsBeforeEnd(left, right) && startsBeforeEnd(right, left);
 }
 
 function evictedError(revision: number): RequestError {

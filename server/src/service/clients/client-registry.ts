@@ -1,6 +1,5 @@
 import type { ClientInfo, ReaderInfo, WatchReportParams } from '@lockstep/client/internal/protocol';
-import { spanOf } from '../../core/key-spans.ts';
-import type { KeyRange } from '../../store.ts';
+import { overlap, spanOf } from '../../core/key-spans.ts';
 import {
   type Activity,
   ClientConnection,
@@ -91,11 +90,13 @@ export class ClientRegistry {
           answer.add({ ...connection.identity(member), ...report });
       });
     }
-    const range = rangeOfFolder(folder);
+    const span = spanOf(rangeOfFolder(folder));
     let gateways = 0;
     await this.#visit([...this.#connections.values()], (connection) => {
       if (!connection.mayBeGateway) return;
-      if (connection.watches().some(({ ranges }) => ranges.some((one) => overlap(one, range))))
+      if (
+        connection.watches().some(({ ranges }) => ranges.some((one) => overlap(spanOf(one), span)))
+      )
         gateways++;
     });
     const isComplete = answer.isComplete && this.readers.isComplete;
@@ -117,14 +118,6 @@ export class ClientRegistry {
 export function loadOf(activity: Activity): number {
   const bytes = activity.receivedBytesPerSecond + activity.sentBytesPerSecond;
   return activity.requestsPerSecond + bytes / 1000;
-}
-
-function overlap(one: KeyRange, other: KeyRange): boolean {
-  const [left, right] = [spanOf(one), spanOf(other)];
-  return (
-    (left.end === undefined || right.start < left.end) &&
-    (right.end === undefined || left.start < right.end)
-  );
 }
 
 class BoundedList<Item> {
