@@ -81,7 +81,7 @@ function place(
   for (let at = 0; at < names.length - 1; at++) {
     const name = names[at] as string;
     const present = object.get(name);
-    if (present === undefined || isEmpty(present)) {
+    if (present === undefined || isPlaceholder(present)) {
       if (present !== undefined) placed.delete(names.slice(0, at + 1).join('/'));
       object.set(name, new Map());
     } else if (!isJsonObject(present)) return false;
@@ -90,7 +90,7 @@ function place(
   }
   const last = names.at(-1) as string;
   const present = object.get(last);
-  if (present !== undefined) return isEmpty(value) && isJsonObject(present);
+  if (present !== undefined) return isPlaceholder(value) && isJsonObject(present);
   object.set(last, value);
   placed.set(path, value);
   return true;
@@ -100,6 +100,6 @@ function place(
  * Returns true for `{}` or `null`, which files use as a placeholder for a section that is filled in
  * elsewhere.
  */
-function isEmpty(value: DocumentValue): boolean {
+export function isPlaceholder(value: DocumentValue): boolean {
   return value === 'null' || (isJsonObject(value) && value.size === 0);
 }

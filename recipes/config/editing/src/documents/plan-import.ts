@@ -4,6 +4,7 @@ import { isJsonObject } from '@lockstep/client/internal';
 import {
   type DocumentObject,
   type DocumentValue,
+  isPlaceholder,
   isSame,
   stringIn,
   valueIn,
@@ -17,7 +18,6 @@ import {
   type FolderContent,
   filterEntries,
   isNonEmptyObject,
-  isPlaceholder,
   isSameKind,
   sectionsOf,
   typedValue,

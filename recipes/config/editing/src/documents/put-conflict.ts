@@ -7,6 +7,7 @@ import {
   type DocumentValue,
   documentByAge,
   foldersAbove,
+  isPlaceholder,
   isProgramRecord,
   isReserved,
   isSame,
@@ -18,7 +19,7 @@ import {
   valueIn,
   wholeShape,
 } from '@lockstep/config/internal';
-import { isPlaceholder, sectionsOf } from '../entries/entries.ts';
+import { sectionsOf } from '../entries/entries.ts';
 
 export interface Put {
   readonly key: string;

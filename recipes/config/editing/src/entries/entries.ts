@@ -77,11 +77,6 @@ export function canHaveFields(value: DocumentValue): boolean {
   return isJsonObject(value) || value === 'null';
 }
 
-/** Returns true for `{}` and null, which stand for a section that is filled in elsewhere. */
-export function isPlaceholder(value: DocumentValue): boolean {
-  return isJsonObject(value) ? value.size === 0 : value === 'null';
-}
-
 export function isNonEmptyObject(value: DocumentValue | undefined): value is DocumentObject {
   return value !== undefined && isJsonObject(value) && value.size > 0;
 }
