@@ -1,7 +1,7 @@
 /**
  * Names of kernels as `uname -r` prints them: their flavors, and their order in each distribution.
  */
-import { compareLikeDpkg, compareLikeRpm } from '../../system/version-order.ts';
+import { compareLikeDpkg, compareLikeRpm } from '../../policy/version-order.ts';
 
 /** The end of a name from an RPM package: `5.14.0-427.13.1.el9_4.x86_64+debug`. */
 const rpmSuffix = /\.(?:x86_64(?:_v\d)?|aarch64|ppc64le|s390x|riscv64|i686)(?:[+.]\w+)*$/;

@@ -1,8 +1,9 @@
 /** Amazon Linux pins its repositories to a release, and publishes updates only in newer ones. */
+
+import { compareLikeRpm } from '../../policy/version-order.ts';
 import { textOf } from '../../system/host-files.ts';
 import { osRelease } from '../../system/os-release.ts';
 import { type CommandResult, failureOf } from '../../system/shell-command.ts';
-import { compareLikeRpm } from '../../system/version-order.ts';
 
 const pinFile = '/etc/dnf/vars/releasever';
 

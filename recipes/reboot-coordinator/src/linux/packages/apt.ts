@@ -48,24 +48,11 @@ const skippedFile = 'skipped';
  * @param folder stores the extra apt settings, and the packages skipped in the last listing.
  */
 export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
-  const env = { ...baseEnv, ...nonInteractiveEnv };
-  const run = (
-    line: string,
-    signal: AbortSignal,
-    more?: NodeJS.ProcessEnv,
-  ): Promise<CommandResult> =>
-    runProgram(['sh', '-c', `umask 022; exec ${line} 2>&1`], {
-      env: { ...env, ...more },
-      signal,
-      timeoutMs: listMsMax,
-      outputBytesMax: listBytesMax,
-    });
-
   const dryRun = async (skipped: readonly string[], signal: AbortSignal): Promise<Plan> => {
     const settings = settingsFor(skipped, baseEnv.APT_CONFIG) + dryRunSettings;
     const more = { APT_CONFIG: await save(folder, 'dry-run.conf', settings) };
     const line = 'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps';
-    const end = await run(line, signal, more);
+    const end = await run(line, { ...baseEnv, ...more }, signal);
     // Repeat the dry run without any packages that have a conffile prompt. Without minimal steps,
     // unattended-upgrade crashes on them instead of skipping them.
     const prompting = parseConffilePrompts(end.output).filter((name) => !skipped.includes(name));
@@ -102,12 +89,8 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   return {
-    async refresh(signal) {
-      // Fail if a repository is unreachable, which by default is only a warning.
-      const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', signal);
-      return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
-    },
-    changedAt: async () => Math.max(...(await Promise.all(inputs.map(changedAt)))),
+    refresh: (signal) => refreshLists(baseEnv, signal),
+    changedAt: aptChangedAt,
     list: (blocked, signal) =>
       list(blocked, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
     async installation(packages, blocked) {
@@ -125,7 +108,7 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
     },
     async resultOf(end, { missing, blockedPackages }, signal) {
       const hasBegun = (await changedAt(database)) >= end.startedAt;
-      const audit = await run('dpkg --audit', signal);
+      const audit = await run('dpkg --audit', baseEnv, signal);
       const isConsistent = audit.code === 0 && audit.output.trim() === '';
       // Look at which packages are still missing, because the exit code is unreliable:
       // unattended-upgrade exits with 1 if it keeps packages back, and with 0 if its settings skip
@@ -141,6 +124,30 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return { isDone: false, hasBegun, why: `unattended-upgrade${what}: ${jobExitText(end)}` };
     },
   };
+}
+
+/** Runs `apt-get update`. @returns the error, if any. */
+export async function refreshLists(
+  env: NodeJS.ProcessEnv,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  // Fail if a repository is unreachable, which by default is only a warning.
+  const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', env, signal);
+  return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
+}
+
+/** Returns when the packages, their lists or apt's settings last changed. */
+export async function aptChangedAt(): Promise<number> {
+  return Math.max(...(await Promise.all(inputs.map(changedAt))));
+}
+
+function run(line: string, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<CommandResult> {
+  return runProgram(['sh', '-c', `umask 022; exec ${line} 2>&1`], {
+    env: { ...env, ...nonInteractiveEnv },
+    signal,
+    timeoutMs: listMsMax,
+    outputBytesMax: listBytesMax,
+  });
 }
 
 function blockedIn({ upgrades, additions }: DryRun, blocked: readonly string[]): string[] {

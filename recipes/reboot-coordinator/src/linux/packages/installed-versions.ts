@@ -1,65 +1,16 @@
 /**
- * Reads installed versions from the dpkg or rpm database. This also detects downgrades and
- * removals, because a held package never shows up as pending again. An install command may format
- * versions its own way, so the baseline is what the database had right after the installation.
+ * Compares updates with the installed versions. This also detects downgrades and removals, because
+ * a held package never shows up as pending again. An install command may format versions its own
+ * way, so the baseline is what the database had right after the installation.
  */
-import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Rollbacks } from '../../agent/host.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
-import { resolveInRoot } from '../../system/resolve-in-root.ts';
-import { runProgram } from '../../system/shell-command.ts';
+import { compareVersions, type VersionScheme } from '../../policy/version-order.ts';
 import { readSmallFile, writeSmallFile } from '../../system/small-file.ts';
-import { compareLikeDpkg, compareLikeRpm } from '../../system/version-order.ts';
+import { type InstalledPackage, listPackages, packageDatabases } from './package-database.ts';
 import { listBytesMax, packageName } from './package-system.ts';
-
-interface PackageDatabase {
-  readonly name: 'dpkg' | 'rpm';
-  readonly folder: string;
-  /**
-   * Returns the program that prints a line `NAME ARCHITECTURE VERSION [STATE ERROR]` for each
-   * package.
-   */
-  readonly query: (folder: string) => readonly string[];
-  readonly compare: (a: string, b: string) => number;
-}
-
-const databases: readonly PackageDatabase[] = [
-  {
-    name: 'dpkg',
-    folder: '/var/lib/dpkg',
-    query: (folder) => [
-      'dpkg-query',
-      `--admindir=${folder}`,
-      '--show',
-      `--showformat=\${Package} \${Architecture} \${Version} \${db:Status-Status} \${db:Status-Eflag}\\n`,
-    ],
-    compare: compareLikeDpkg,
-  },
-  {
-    name: 'rpm',
-    folder: '/var/lib/rpm',
-    query: (folder) => [
-      'rpm',
-      `--dbpath=${folder}`,
-      '-qa',
-      '--nodigest',
-      '--nosignature',
-      '--queryformat=%{NAME} %{ARCH} %{EVR}\\n',
-    ],
-    compare: compareLikeRpm,
-  },
-];
-
-const queryMsMax = 30_000;
-
-interface InstalledPackage {
-  readonly version: string;
-  readonly database: PackageDatabase;
-  /** False if the package is only unpacked, or its scripts or triggers have not succeeded. */
-  readonly isComplete: boolean;
-}
 
 /** A recently installed package version, stored as one line of the versions file. */
 interface VersionRecord {
@@ -77,7 +28,7 @@ export interface InstalledVersionsOptions {
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   /** Default: the first database that has any packages. */
-  readonly database?: PackageDatabase['name'] | undefined;
+  readonly database?: VersionScheme | undefined;
 }
 
 /** Tracks the versions installed in the past week. */
@@ -108,7 +59,7 @@ export class InstalledVersions {
    */
   installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
     const matches = (found: InstalledPackage, version: string): boolean =>
-      found.isComplete && String(partsOf(found.version)) === String(partsOf(version));
+      found.isComplete && compareVersions(found.scheme, found.version, version) === 0;
     return this.#filter(packages, matches, signal);
   }
 
@@ -186,23 +137,16 @@ export class InstalledVersions {
   async #queryInstalled(signal: AbortSignal): Promise<Map<string, InstalledPackage> | undefined> {
     const { root, env } = this.#options;
     const installed = new Map<string, InstalledPackage>();
-    for (const database of databases) {
-      if ((this.#options.database ?? database.name) !== database.name) continue;
-      const folder = await resolveInRoot(root, database.folder).catch(() => '');
-      if (!existsSync(folder)) continue;
-      const limits = { timeoutMs: queryMsMax, outputBytesMax: listBytesMax };
-      const end = await runProgram(database.query(folder), { ...limits, env, signal });
-      if (end.code !== 0) continue;
-      for (const [name = '', architecture, version, state = 'installed', error = 'ok'] of wordsOf(
-        end.output,
-      )) {
-        if (!version || state === 'config-files') continue;
-        const isComplete = state === 'installed' && error === 'ok';
+    for (const database of packageDatabases) {
+      if ((this.#options.database ?? database.scheme) !== database.scheme) continue;
+      const listed = await listPackages(database, { root, env, signal });
+      for (const one of 'value' in listed ? listed.value : []) {
+        const { name, architecture, version, isComplete } = one;
         for (const key of [name, `${name}:${architecture}`, `${name}.${architecture}`]) {
           const other = installed.get(key);
           const isUnfinishedTwin = other?.version === version && !isComplete;
           if (other === undefined || isOlder(other, version) || isUnfinishedTwin)
-            installed.set(key, { version, database, isComplete });
+            installed.set(key, one);
         }
       }
       // A host's packages are all in one database, even if it also has the other package manager's
@@ -217,15 +161,6 @@ function wordsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.split(' '));
 }
 
-function isOlder({ version, database }: InstalledPackage, other: string): boolean {
-  const [own, others] = [partsOf(version), partsOf(other)];
-  const comparisons = own.map((part, at) => database.compare(part, others[at] ?? ''));
-  return (comparisons.find((order) => order !== 0) ?? 0) < 0;
-}
-
-/** Splits `EPOCH:VERSION-RELEASE`. */
-function partsOf(whole: string): string[] {
-  const [, epoch = '0', version = '', release = ''] =
-    /^(?:(\d+):)?(.*?)(?:-([^-]*))?$/.exec(whole) ?? [];
-  return [epoch, version, release];
+function isOlder({ version, scheme }: InstalledPackage, other: string): boolean {
+  return compareVersions(scheme, version, other) < 0;
 }

@@ -6,7 +6,6 @@ import type {
   PendingUpdates,
   Rollbacks,
 } from '../../agent/host.ts';
-import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { packagesText } from '../../policy/records/package-lists.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
@@ -18,7 +17,7 @@ import { findFullDisk } from './full-disk.ts';
 import { installCommand } from './install-command.ts';
 import type { InstalledVersions } from './installed-versions.ts';
 import { OwnChange } from './own-change.ts';
-import { isSinceBoot, packageObstacle } from './package-state.ts';
+import { packageObstacle, recentActivity } from './package-state.ts';
 import type { PackageSystem } from './package-system.ts';
 
 export interface InstallerOptions {
@@ -40,11 +39,6 @@ export interface InstallerOptions {
 
 const never = new AbortController().signal;
 const retryMs = 5 * 60_000;
-/**
- * How long the package manager must have been idle before we check for updates. Checking acquires
- * the dpkg lock, which could make a running script's next command fail.
- */
-const quietMs = 2 * 60_000;
 
 /** Parses `apt`, `dnf` or `command:LINE`. @throws PolicyError */
 export function parseSystem(
@@ -250,15 +244,12 @@ export class LinuxInstaller implements Installer {
     };
   }
 
+  /** Checking for updates acquires the dpkg lock, which could make a script's next command fail. */
   async #recentActivity(): Promise<Obstacle | undefined> {
     const { system, root } = this.#options;
     const changedAt = await system.changedAt();
-    // Use the absolute difference, so that a clock that jumps backward can't make the wait endless.
-    const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
-    if (!isRecent || (await this.#ownChange.is(changedAt)) || !(await isSinceBoot(root, changedAt)))
-      return undefined;
-    const why = `the package manager was active less than ${durationText(quietMs)} ago and may not be finished`;
-    return { cause: 'installing', why };
+    const obstacle = await recentActivity(root, changedAt);
+    return obstacle === undefined || (await this.#ownChange.is(changedAt)) ? undefined : obstacle;
   }
 
   isRunning(): Promise<boolean> {

@@ -5,6 +5,7 @@
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
 import { namesText, oneLine } from '../../system/format-text.ts';
 import { listFolder, textOf } from '../../system/host-files.ts';
 import { resolveInRoot } from '../../system/resolve-in-root.ts';
@@ -35,6 +36,8 @@ const rpmDatabases: readonly string[] = [
 const dpkgDatabase = '/var/lib/dpkg/status';
 
 const clockSlackMs = 60_000;
+/** How long a script or playbook may take between a package manager's run and its next step. */
+const quietMs = 2 * 60_000;
 
 /** The files that change during an installation, but not during a query. */
 export const packageFiles: readonly string[] = ['/boot/', dpkgDatabase, ...rpmDatabases];
@@ -72,6 +75,14 @@ export async function isSinceBoot(root: string, at: number): Promise<boolean> {
  */
 export async function changedInThisBoot(root: string, at: number): Promise<boolean> {
   return at < Date.now() + clockSlackMs && isSinceBoot(root, at);
+}
+
+/** Returns an obstacle if a package manager's run at this time may be part of unfinished work. */
+export async function recentActivity(root: string, at: number): Promise<Obstacle | undefined> {
+  // Use the absolute difference, so that a clock that jumps backward can't make the wait endless.
+  if (Math.abs(Date.now() - at) >= quietMs || !(await isSinceBoot(root, at))) return undefined;
+  const why = `the package manager was active less than ${durationText(quietMs)} ago and may not be finished`;
+  return { cause: 'installing', why };
 }
 
 export async function packageObstacle(root: string): Promise<Obstacle | undefined> {

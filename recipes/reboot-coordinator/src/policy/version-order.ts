@@ -55,3 +55,28 @@ function compareRpmSegments(a: string, b: string): number {
   if (/^\d/.test(a)) return Number(a) - Number(b);
   return a === b ? 0 : a < b ? -1 : 1;
 }
+
+/** Whose rules order a package's versions. */
+export type VersionScheme = 'dpkg' | 'rpm';
+
+/** Compares whole package versions, each as `[EPOCH:]VERSION[-RELEASE]`. */
+export function compareVersions(scheme: VersionScheme, a: string, b: string): number {
+  const compare = scheme === 'rpm' ? compareLikeRpm : compareLikeDpkg;
+  const [ofA, ofB] = [versionParts(a), versionParts(b)];
+  return (
+    compare(ofA.epoch ?? '0', ofB.epoch ?? '0') ||
+    compare(ofA.upstream, ofB.upstream) ||
+    compare(ofA.release ?? '', ofB.release ?? '')
+  );
+}
+
+export interface VersionParts {
+  readonly epoch: string | undefined;
+  readonly upstream: string;
+  readonly release: string | undefined;
+}
+
+export function versionParts(whole: string): VersionParts {
+  const [, epoch, upstream = '', release] = /^(?:(\d+):)?(.*?)(?:-([^-]*))?$/.exec(whole) ?? [];
+  return { epoch, upstream, release };
+}
