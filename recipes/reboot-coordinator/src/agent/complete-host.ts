@@ -74,6 +74,10 @@ export class CompleteHost {
     return { ...others, reason: reasonOrDefault(need.reason), target: target || undefined };
   }
 
+  async rescan(signal: AbortSignal): Promise<Need | undefined> {
+    return this.#host.rescan?.(signal);
+  }
+
   async watchNeed(onChange: () => void, signal: AbortSignal): Promise<void> {
     await this.#host.watchNeed?.(onChange, signal);
   }

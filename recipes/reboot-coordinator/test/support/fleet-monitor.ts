@@ -203,7 +203,10 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     const now = record?.grant?.id;
     if (was === now) return;
     if (was !== undefined) {
-      const hasYielded = before?.state === 'granted' && record?.request?.backends !== undefined;
+      // An unused slot is returned for a backend's sake, or after a second look at the sources.
+      const hasYielded =
+        before?.state === 'granted' &&
+        (record?.request?.backends ?? record?.unknownNeed) !== undefined;
       // After a run, the host returns to the state that it had set aside.
       const hasRun = before?.request?.run !== undefined && !before.grant?.isRunning;
       const isBeforeReboot = before?.state === 'granted' || before?.state === 'draining';

@@ -16,6 +16,7 @@ import { manualRebootOf, whyRequestCanceled } from '../updates/manual-reboot.ts'
 import { obstacleFor, recordPatchIssue } from '../updates/update-poller.ts';
 import { advance } from './advance-phase.ts';
 import { pendingUpdates } from './install-updates.ts';
+import { yieldIfNeedless } from './needless-reboot.ts';
 
 export interface SlotWork {
   /** Returns true if the drain must not begin yet, or the slot has been given back. */
@@ -56,7 +57,8 @@ const installation: SlotWork = {
 };
 
 const reboot: SlotWork = {
-  postpone: postponeUpdate,
+  postpone: async (own, context) =>
+    (await postponeUpdate(own, context)) || yieldIfNeedless(own, context),
   async objection(own, context) {
     // A reboot would kill the waiting caller, so the host would miss its deploy.
     if ((await context.settings.host.runs.list()).length > 0)

@@ -60,7 +60,12 @@ import { HostImage } from '../images/host-image.ts';
 import { DetachedJob } from '../packages/detached-job.ts';
 import { InstalledVersions } from '../packages/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../packages/linux-installer.ts';
-import { packageFiles, packageObstacle } from '../packages/package-state.ts';
+import {
+  packageFiles,
+  packageObstacle,
+  packagesChangedAt,
+  recentActivity,
+} from '../packages/package-state.ts';
 import { hasNeedrestart, restartCommand } from '../reboot-sources/needrestart.ts';
 import { RebootNeedDetector } from '../reboot-sources/reboot-required.ts';
 import type { SourceContext } from '../reboot-sources/reboot-source.ts';
@@ -146,6 +151,7 @@ export class LinuxHost implements Host {
       trials: this.trialBoot,
       isBlocked: (version) => this.#blockedVersions.includes(version),
       isSimulatedBoot: this.#isSimulatedBoot,
+      othersActivity: () => this.#othersActivity(),
       imageSources: async () => (await this.#watchedImage(never))?.sources,
     });
     this.#versions = new HostVersions(options, {
@@ -305,6 +311,16 @@ export class LinuxHost implements Host {
     const why = this.#options.sources === undefined ? this.#imageFault : undefined;
     if (need.needed === 'no' && why !== undefined) return { needed: 'unknown', why };
     return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
+  }
+
+  /** @internal */
+  rescan(signal: AbortSignal): Promise<Need | undefined> {
+    return this.#need.rescan(signal);
+  }
+
+  async #othersActivity(): Promise<Obstacle | undefined> {
+    const at = await packagesChangedAt(this.#root);
+    return this.#installer?.madeChangeAt(at) ? undefined : recentActivity(this.#root, at);
   }
 
   async #replaceBlockedImage(signal: AbortSignal): Promise<void> {

@@ -17,7 +17,7 @@ import { findFullDisk } from './full-disk.ts';
 import { installCommand } from './install-command.ts';
 import type { InstalledVersions } from './installed-versions.ts';
 import { OwnChange } from './own-change.ts';
-import { packageObstacle, recentActivity } from './package-state.ts';
+import { packageObstacle, packagesChangedAt, recentActivity } from './package-state.ts';
 import type { PackageSystem } from './package-system.ts';
 
 export interface InstallerOptions {
@@ -68,6 +68,7 @@ export class LinuxInstaller implements Installer {
   /** The progress of a refresh that `requestRefresh` has asked for. */
   #requested: 'due' | 'done' | undefined;
   readonly #ownChange: OwnChange;
+  #installedAt: number | undefined;
   /**
    * What kept the last `pending` from looking for updates. The next `obstacle` reports it even if
    * it has just cleared, because an ordinary wait would otherwise look like a failure to list
@@ -85,6 +86,11 @@ export class LinuxInstaller implements Installer {
   /** Leaves out these packages, each as `name=version`, if the system can. */
   skipUpdates(packages: readonly string[]): void {
     this.#blocked = packages;
+  }
+
+  /** Returns whether this installer made the change to the package database at this time. */
+  madeChangeAt(at: number): boolean {
+    return at === this.#installedAt;
   }
 
   requestRefresh(): void {
@@ -190,6 +196,7 @@ export class LinuxInstaller implements Installer {
       // restored.
       const end = await job.run(`${slotId} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
+      this.#installedAt = await packagesChangedAt(this.#options.root);
       await this.#ownChange.set(await system.changedAt());
       await versions.note(packages, signal);
       const missing = await versions.missingAmong(packages, signal);

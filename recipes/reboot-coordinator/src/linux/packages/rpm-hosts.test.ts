@@ -129,6 +129,7 @@ for (const [what, [cgroup, maps, named]] of Object.entries(processes)) {
     root.write('run/systemd/users/1000', 'NAME=deploy\n');
     root.write('run/systemd/users/1001', 'NAME=admin\n');
     root.write('var/lib/systemd/linger/deploy');
+    changePackagesAt(-200);
     const expected = named && { needed: 'yes', reason: `services run replaced code: ${named}` };
     assert.deepEqual(await ask(), expected ?? { needed: 'no' });
     changePackagesAt(-700);

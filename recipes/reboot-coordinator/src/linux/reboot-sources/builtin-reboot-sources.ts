@@ -181,10 +181,15 @@ export async function autoSources({
   ];
 }
 
+export type CombinedNeed = Need & { readonly isOnlyReplacedCode?: true };
+
 /**
  * Runs all sources concurrently. `yes` takes precedence over `unknown`, and `unknown` over `no`.
  */
-export async function askAll(sources: readonly Source[], context: SourceContext): Promise<Need> {
+export async function askAll(
+  sources: readonly Source[],
+  context: SourceContext,
+): Promise<CombinedNeed> {
   if (sources.length === 0) return unknown('no sources are configured');
   const needs = await Promise.all(
     sources.map(async (source) => {
@@ -196,7 +201,13 @@ export async function askAll(sources: readonly Source[], context: SourceContext)
     }),
   );
   const reasons = needs.flatMap((need) => (need.needed === 'yes' ? [need.reason] : []));
-  if (reasons.length > 0) return { needed: 'yes', reason: reasons.join('; ') };
+  if (reasons.length > 0) {
+    const isOnlyReplacedCode = sources.every(
+      ({ findsReplacedCode }, at) => findsReplacedCode || needs[at]?.needed !== 'yes',
+    );
+    const reason = reasons.join('; ');
+    return { needed: 'yes', reason, ...(isOnlyReplacedCode && { isOnlyReplacedCode }) };
+  }
   const unknowns = needs.flatMap((need) => (need.needed === 'unknown' ? [need.why] : []));
   if (unknowns.length > 0) return unknown(unknowns.join('; '));
   return needs.find((need) => need.needed === 'no' && (need.uninstalled ?? need.unchecked)) ?? no;

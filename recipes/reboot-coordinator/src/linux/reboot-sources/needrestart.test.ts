@@ -37,6 +37,33 @@ test('services that run replaced code ask for a reboot, and are listed once for 
   assert.deepEqual(await host.needsReboot(t.signal), { needed: 'no' });
 });
 
+test('replaced code waits for the quiet period, and is scanned again after it and before a drain', async (t) => {
+  const { root, finds, updated, system } = debian(t);
+  const host = new LinuxHost(system);
+  finds('nginx.service');
+  updated(1);
+  assert.match((await host.needsReboot(t.signal)).unsettled.why, /less than 2 min ago/);
+  finds('nginx.service', 'cron.service');
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 61_000 });
+  const reason = 'services run replaced code: nginx.service, cron.service';
+  assert.deepEqual(await host.needsReboot(t.signal), { needed: 'yes', reason });
+  finds();
+  assert.deepEqual(await host.rescan(t.signal), { needed: 'no' });
+  assert.deepEqual(await host.needsReboot(t.signal), { needed: 'no' });
+  assert.equal(root.callsOf('needrestart').length, 3);
+});
+
+test('a host with another reason to reboot neither waits nor scans again', async (t) => {
+  const { root, finds, updated, system } = debian(t);
+  const host = new LinuxHost(system);
+  finds('nginx.service');
+  updated(1);
+  root.write('run/reboot-required');
+  const reason = '/run/reboot-required; services run replaced code: nginx.service';
+  assert.deepEqual(await host.needsReboot(t.signal), { needed: 'yes', reason });
+  assert.equal(await host.rescan(t.signal), undefined);
+});
+
 const sessions: Record<string, [lines: string[], isNeeded: boolean]> = {
   'a user service on Debian 12': [['app @ user manager service'], true],
   'a user service on Debian 13': [['app @ user service'], true],

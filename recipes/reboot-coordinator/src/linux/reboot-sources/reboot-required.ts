@@ -1,5 +1,5 @@
 /** Tells whether a host needs a reboot, and which kernel the reboot would start. */
-import type { Need } from '../../agent/host.ts';
+import type { Need, Obstacle } from '../../agent/host.ts';
 import type { GrubTrials } from '../boot/grub-trials.ts';
 import {
   isNewInThisBoot,
@@ -10,6 +10,7 @@ import {
 import {
   askAll,
   autoSources,
+  type CombinedNeed,
   debianPackages,
   debianSource,
   needsRestartingSource,
@@ -25,6 +26,8 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   isBlocked(version: string): boolean;
   /** Whether the boot ID changes without a reboot of this machine. */
   readonly isSimulatedBoot: boolean;
+  /** Returns an obstacle if someone other than the agent has just changed the packages. */
+  othersActivity(): Promise<Obstacle | undefined>;
   /** Returns the sources of an image-based host, whose kernel is only a part of its image. */
   imageSources(): Promise<readonly Source[] | undefined>;
 }
@@ -40,6 +43,7 @@ export class RebootNeedDetector {
   readonly #options: NeedOptions;
   /** The default sources by name. All polls use the same ones, because some cache their result. */
   readonly #defaults = new Map<string, Source>();
+  #hasLastingReason = false;
 
   constructor(options: NeedOptions) {
     this.#options = options;
@@ -54,7 +58,21 @@ export class RebootNeedDetector {
   }
 
   /** Returns whether a reboot is needed, without the target version. */
-  async ask(signal: AbortSignal): Promise<Need> {
+  async ask(signal: AbortSignal, isDecisive = false): Promise<Need> {
+    const { isOnlyReplacedCode, ...need } = await this.#ask(signal, isDecisive);
+    this.#hasLastingReason = need.needed === 'yes' && !isOnlyReplacedCode;
+    if (need.needed !== 'yes' || !isOnlyReplacedCode) return need;
+    const unsettled = await this.#options.othersActivity();
+    return unsettled === undefined ? need : { ...need, unsettled };
+  }
+
+  /** See `Host.rescan`. */
+  async rescan(signal: AbortSignal): Promise<Need | undefined> {
+    const canChange = (await this.sources()).some((one) => one.findsReplacedCode);
+    return canChange && !this.#hasLastingReason ? this.ask(signal, true) : undefined;
+  }
+
+  async #ask(signal: AbortSignal, isDecisive: boolean): Promise<CombinedNeed> {
     const { root, env, timeoutMs, trials } = this.#options;
     const heldBack = await trials?.heldBack();
     const sources = await this.sources();
@@ -62,7 +80,7 @@ export class RebootNeedDetector {
     const asked = sources.map((one) =>
       mutesDebian && one.name === debianSource.name ? mutedSource : one,
     );
-    const need = await askAll(asked, { root, env, timeoutMs, signal });
+    const need = await askAll(asked, { root, env, timeoutMs, signal, isDecisive });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
     if (need.needed === 'yes') return need;
     // Request a reboot for an untested kernel, because nothing else would ever boot it.

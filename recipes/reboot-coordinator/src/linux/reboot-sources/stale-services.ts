@@ -2,7 +2,12 @@
 import type { Need } from '../../agent/host.ts';
 import { namesText } from '../../system/format-text.ts';
 import { timerJobs } from '../../system/timer-jobs.ts';
-import { isSinceBoot, packageObstacle, packagesChangedAt } from '../packages/package-state.ts';
+import {
+  isSinceBoot,
+  packageObstacle,
+  packagesChangedAt,
+  recentActivity,
+} from '../packages/package-state.ts';
 import type { Source, SourceContext } from './reboot-source.ts';
 
 /** Upgrading Lockstep has its own restart sequence, and must not reboot the fleet. */
@@ -15,6 +20,14 @@ const cacheMs = 10 * 60_000;
 
 type Scan = Need & { readonly services?: readonly string[] };
 
+interface CachedScan {
+  readonly changedAt: number;
+  /** Whether the package manager had been quiet for a while. */
+  readonly isSettled: boolean;
+  readonly until: number;
+  readonly need: Need;
+}
+
 /**
  * Returns a source that requests a reboot while services are running outdated code. The scan
  * covers every process, so the result is cached until packages change.
@@ -24,15 +37,22 @@ export function staleServicesSource(
   scan: (context: SourceContext) => Promise<Scan>,
   now: () => number = () => performance.now(),
 ): Source {
-  let last: { readonly changedAt: number; readonly until: number; readonly need: Need } | undefined;
+  let last: CachedScan | undefined;
   return {
     name,
+    findsReplacedCode: true,
     async ask(context) {
       const changedAt = await packagesChangedAt(context.root);
       // Skip the scan unless packages have changed in this boot. Anything that it reports
       // without an update would reappear after every reboot.
       if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
-      if (last?.changedAt === changedAt && now() < last.until) return last.need;
+      const isSettled = (await recentActivity(context.root, changedAt)) === undefined;
+      if (last?.changedAt === changedAt) {
+        // Scan again after the quiet period, in which the services are often restarted.
+        const mayBeStale =
+          context.isDecisive || now() >= last.until || last.isSettled !== isSettled;
+        if (!mayBeStale || last.until === Number.POSITIVE_INFINITY) return last.need;
+      }
       const obstacle = await packageObstacle(context.root);
       if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
       const { services, ...found } = await scan(context);
@@ -42,7 +62,7 @@ export function staleServicesSource(
       const lasting = services?.filter((one) => running.every(({ Id }) => Id !== one));
       const need = lasting === undefined ? found : needFor(lasting);
       const until = found.needed === 'no' ? Number.POSITIVE_INFINITY : now() + cacheMs;
-      if (!context.signal.aborted) last = { changedAt, until, need };
+      if (!context.signal.aborted) last = { changedAt, isSettled, until, need };
       return need;
     },
   };
