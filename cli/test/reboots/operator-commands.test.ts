@@ -361,6 +361,16 @@ describe('a fleet that is not patched', () => {
     assert.match(await answer('--group', 'web'), /^0 patched/);
   });
 
+  test('patched --package fails for hosts that cannot answer, and leaves no question behind', async () => {
+    const { exitCode, stdout } = await reboot('patched', '--package', 'a>=1', '--group', 'web');
+    assert.equal(exitCode, 5);
+    assert.match(
+      `${stdout}`,
+      /^not known to be patched\n1 of 1 hosts cannot answer:\n {2}web\/w1: /,
+    );
+    assert.deepEqual((await member.client.range({ prefix: new FleetKeys().questions })).kvs, []);
+  });
+
   test('now warns about an unhealthy host, and takes either a host or a group', async () => {
     assert.match(
       (await reboot('now', 'd1')).stderr,

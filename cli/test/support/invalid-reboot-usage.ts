@@ -143,6 +143,10 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
   'reboot patched': [
     ['--output table', /table/],
     ['web', 'patched takes no arguments'],
+    ['--package openssl', /"openssl" is not NAME>=VERSION; quote it for the shell/],
+    ['--package openssl=3.0', /is not NAME>=VERSION/],
+    ['--package linux-image-amd64>=6.1.129-1', /use 'linux>=VERSION'/],
+    ['--package a>=1 --package b>=1', /takes a single value/],
   ],
   'reboot now': [
     ['', 'missing host; specify a host or --group'],

@@ -82,3 +82,43 @@ test('while a group is open, "patched" waits for each agent that can refresh its
   await scene.pass(10 * minute);
   assert.deepEqual([await unpatched(scene), scene.heard], [[], []]);
 });
+
+test('an opening refreshes the lists of a host that installs nothing, beside its other work', async (t) => {
+  const scene = await startScene(t, 7);
+  const [host] = await scene.web({}, 1);
+  const refreshes = [];
+  const refresh = () => new Promise((resolve) => refreshes.push(resolve));
+  host.packageLists = async () => ({ refresh });
+  await scene.restartAgents([host], 2 * minute);
+  assert.deepEqual([await unpatched(scene), refreshes.length], [[], 0]);
+
+  await scene.act((operator) => operator.openGroup('web', 'CVE', { forMs: 120 * minute }));
+  await scene.install('v2', [host], 5 * minute);
+  const waits = 'web-1: it has not refreshed its package lists since its group was opened';
+  assert.deepEqual([await unpatched(scene), host.running], [[waits], 'v2']);
+  refreshes.at(-1)('apt-get update: exit code 100');
+  await scene.pass(10 * minute);
+  assert.deepEqual(await unpatched(scene), [`${waits}: apt-get update: exit code 100`]);
+
+  host.need({ needed: 'no', uninstalled: ['libssl3=1'] });
+  refreshes.at(-1)(undefined);
+  await scene.pass(minute);
+  assert.deepEqual(await unpatched(scene), ['web-1: security updates are not installed: libssl3']);
+  host.need(undefined);
+  const count = refreshes.length;
+  await scene.pass(3 * minute);
+  assert.deepEqual([await unpatched(scene), refreshes.length, scene.heard], [[], count, []]);
+});
+
+test('a security update that apt ranks too low fails "patched", and never alerts', async (t) => {
+  const scene = await startScene(t, 7);
+  const [host] = await scene.web({}, 1);
+  host.describePackage = async () => ({ versions: [] });
+  host.need({ needed: 'no', outranked: ['libssl3'] });
+  await scene.restartAgents([host], 2 * minute);
+  await scene.days(1, 9, 30);
+  assert.match(String(await unpatched(scene)), /^web-1: apt won't install .* of libssl3, because/);
+  host.need({ needed: 'no' });
+  await scene.pass(2 * minute);
+  assert.deepEqual([await unpatched(scene), scene.heard], [[], []]);
+});

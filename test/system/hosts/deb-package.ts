@@ -6,6 +6,8 @@ import { quoted, shell } from './shell.ts';
 export interface Package {
   readonly name: string;
   readonly version: string;
+  /** The source package, if it has another name. Only for Debian packages. */
+  readonly source?: string;
   readonly depends?: string;
   readonly postinst?: string;
   readonly files?: Readonly<Record<string, string>>;
@@ -13,12 +15,13 @@ export interface Package {
 
 /** @param output a file, or a directory in which the package is named `NAME_VERSION_all.deb`. */
 export async function buildDeb(
-  { name, version, depends = '', postinst = '', files = {} }: Package,
+  { name, version, source = name, depends = '', postinst = '', files = {} }: Package,
   output: string,
 ): Promise<void> {
   const work = temporaryDirectory();
   const control = `Package: ${name}
 Version: ${version}
+Source: ${source}
 Architecture: all
 Depends: ${depends}
 Maintainer: Lockstep maintainers

@@ -19,6 +19,7 @@ const port = 8000;
 export class Repository {
   isAway = false;
   readonly #folder = temporaryDirectory();
+  readonly #vendorFolder = temporaryDirectory();
 
   /**
    * Serves the repository, makes it the only one of the guests, and gives them version 1 of the
@@ -26,7 +27,8 @@ export class Repository {
    */
   async start({ guests, debian }: Fleet): Promise<void> {
     const server = createServer(({ url = '' }, response) => {
-      const path = join(this.#folder, basename(decodeURIComponent(url)));
+      const folder = url.startsWith('/vendor/') ? this.#vendorFolder : this.#folder;
+      const path = join(folder, basename(decodeURIComponent(url)));
       if (this.isAway || !existsSync(path)) response.writeHead(this.isAway ? 503 : 404).end();
       else createReadStream(path).pipe(response);
     });
@@ -54,6 +56,14 @@ export class Repository {
   async upload({ debian }: Fleet, ...offered: readonly Package[]): Promise<void> {
     for (const one of offered) await buildDeb(one, this.#folder);
     await indexAsSecurityUpdates(this.#folder, debian.codename);
+  }
+
+  /** The same as a vendor does, whose packages `unattended-upgrade` leaves alone by default. */
+  async uploadAsVendor({ guests }: Fleet, offered: Package): Promise<void> {
+    await buildDeb(offered, this.#vendorFolder);
+    await shell(this.#vendorFolder, 'apt-ftparchive packages . >Packages');
+    const source = `deb [trusted=yes] http://${outside}:${port}/vendor/ ./`;
+    for (const guest of guests) await guest.write('/etc/apt/sources.list.d/vendor.list', source);
   }
 
   /**

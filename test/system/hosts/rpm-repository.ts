@@ -23,7 +23,7 @@ export class RpmRepository {
       else createReadStream(path).pipe(response);
     });
     await once(server.listen(port, outside), 'listening');
-    await this.#add([basePackage, ...packages]);
+    await this.upload(basePackage, ...packages);
     const script = `printf '%s\\n' [updates] name=updates baseurl=http://${outside}:${port}/ gpgcheck=0 \\
         >/etc/yum.repos.d/updates.repo
       dnf --assumeyes install ${packages.map(({ name }) => name).join(' ')}
@@ -32,7 +32,7 @@ export class RpmRepository {
   }
 
   async offer(fleet: Fleet, ...packages: RpmPackage[]): Promise<void> {
-    await this.#add(packages);
+    await this.upload(...packages);
     await this.checkNow(fleet);
   }
 
@@ -42,7 +42,8 @@ export class RpmRepository {
     await fleet.during(Promise.all(fleet.guests.map((guest) => guest.run(restart))));
   }
 
-  async #add(packages: readonly RpmPackage[]): Promise<void> {
+  /** Publishes packages without making the guests check for them. */
+  async upload(...packages: RpmPackage[]): Promise<void> {
     for (const one of packages)
       await buildRpm(one, join(this.#folder, `${one.name}-${one.version.replace(':', '_')}.rpm`));
     await shell(this.#folder, 'createrepo_c --quiet .');

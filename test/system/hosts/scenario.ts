@@ -83,6 +83,23 @@ export function untilPatched(fleet: Fleet): Promise<void> {
   return fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
 }
 
+/** Ends the runbook for an urgent fix, and prints how long the fix has taken. */
+export async function untilProven(fleet: Fleet, fix: string, publishedAt: number): Promise<void> {
+  const isProven = async () => (await fleet.ask('patched', '--package', fix)).code === 0;
+  await fleet.until(`${fix} is proven`, isProven, longMs);
+  const [provenAt, { output }] = [Date.now(), await fleet.ask('patched', '--package', fix)];
+  const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
+  fleet.print(
+    `${output}\nproven after ${seconds(provenAt - publishedAt)} s; asking takes ${seconds(Date.now() - provenAt)} s`,
+  );
+}
+
+export async function assertUnproven(fleet: Fleet, fix: string, why: RegExp): Promise<void> {
+  const { code, output } = await fleet.ask('patched', '--package', fix);
+  assert.match(output, why);
+  assert.equal(code, 5);
+}
+
 /** Waits for the end of a rollout, and fails as soon as anything is blocked. */
 export function assertPatchedWithoutBlock(fleet: Fleet): Promise<void> {
   const isPatched = async (): Promise<boolean> => {

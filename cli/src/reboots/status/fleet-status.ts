@@ -9,8 +9,6 @@ import {
   isDown,
   openingText,
   patchIssueText,
-  patchLines,
-  patchReport,
   reasonText,
   refusalTexts,
   roundedDuration,
@@ -54,7 +52,7 @@ interface StatusFilter {
 }
 
 /** The maximum number of hosts to show for each group, unless --group selects a single one. */
-const shownMax = 10;
+export const shownMax = 10;
 
 export async function readStatus(context: Context, given: StatusFilter): Promise<Answer> {
   const [status, host] = await withOperator(context, async (operator, client) => {
@@ -71,22 +69,6 @@ export async function readStatus(context: Context, given: StatusFilter): Promise
     json: () => jsonOf(status, filter),
     text: () => `${linesOf(context, status, filter).join('\n')}\n`,
     table: () => statusTables(filterStatus(status, filter)),
-  };
-}
-
-export async function readPatchReport(
-  context: Context,
-  group: string | undefined,
-): Promise<Answer> {
-  const status = await withOperator(context, async (operator, client) =>
-    withCoordinator(client, await operator.reader.status()),
-  );
-  const report = patchReport(filterStatus(status, { group, labels: undefined, host: undefined }));
-  const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
-  return {
-    json: report,
-    text: lines.map(printableText),
-    exitCode: report.isPatched ? exitCodes.ok : exitCodes.different,
   };
 }
 
@@ -161,7 +143,7 @@ function jsonOf(status: FleetStatus, filter: StatusFilter): documented.FleetStat
 }
 
 /** Returns the status of the selected group or host only, plus any fleet-wide wait reasons. */
-function filterStatus(all: FleetStatus, { group, host, labels }: StatusFilter): FleetStatus {
+export function filterStatus(all: FleetStatus, { group, host, labels }: StatusFilter): FleetStatus {
   const status = labels === undefined ? all : withLabels(all, labels);
   if (host !== undefined) {
     const one = findHost(status, host);

@@ -41,24 +41,40 @@ lockstep reboot status --watch`,
   }),
   defineCommand({
     usage: 'patched',
-    summary: 'check whether any host still needs a reboot',
+    summary: 'check whether any host still needs a reboot, or lacks a fix',
     description:
       'Prints the hosts that are waiting to reboot and for how long, the hosts that cannot ' +
       'tell whether they need to, and the groups that need attention. Exits with 0 if there ' +
       'are none, and 5 otherwise. Agents check their sources once per --poll interval, so ' +
       'wait that long after an update. Updates that are not installed yet are detected if ' +
       'the agent uses --install, and otherwise only among the security updates that apt lists. ' +
-      'While a group is open, its agents with --install must also have refreshed their lists.',
+      'While a group is open, its agents must also have refreshed their package lists.\n\n' +
+      'With --package, asks every agent now, and exits with 0 only if each host that has that ' +
+      'binary or source package has at least that version and needs no reboot. Fails if no ' +
+      'host has it, or one cannot answer. "linux" and "kernel" mean the running kernel, and a ' +
+      'version without an epoch has the installed one. Requires write access to the fleet.',
     options: {
       '--group <name>': {
         help: 'check only this group, and print all its hosts',
         collect: singleValue,
       },
+      '--package <fix>': {
+        help: "check only that every host runs this fix, as 'NAME>=VERSION'",
+        collect: singleValue,
+      },
     },
-    examples: "lockstep reboot patched || echo 'not yet'",
-    async run(context, { group }) {
-      const { readPatchReport } = await import('./fleet-status.ts');
-      return readPatchReport(context, group);
+    examples: `
+lockstep reboot patched || echo 'not yet'
+lockstep reboot patched --package 'openssl>=3.0.16-1~deb12u1' || echo 'not yet'`,
+    async parse({ group, package: fix }) {
+      if (fix === undefined) return { group, wanted: undefined };
+      const { parseWanted } = await import('@lockstep/reboot-coordinator/internal/policy');
+      const { orUsageError } = await import('../usage-errors.ts');
+      return { group, wanted: orUsageError(() => parseWanted(fix), '--package') };
+    },
+    async run(context, { group, wanted }) {
+      const { readPackageReport, readPatchReport } = await import('./patch-reports.ts');
+      return wanted ? readPackageReport(context, group, wanted) : readPatchReport(context, group);
     },
   }),
 ];

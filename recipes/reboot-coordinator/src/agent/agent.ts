@@ -24,6 +24,7 @@ import { runStep } from './steps/steps.ts';
 import { undrainWhenReady } from './steps/undrain.ts';
 import { StoreOutage } from './store-outage.ts';
 import { clearFulfilledRequest, manualRebootOf } from './updates/manual-reboot.ts';
+import { keepAnswering } from './updates/package-answers.ts';
 import { UpdatePoller } from './updates/update-poller.ts';
 
 const retryMs = 2_000;
@@ -124,8 +125,10 @@ export class Agent {
     const bootedAt = uptimeMs === undefined ? undefined : this.#clock.now() - uptimeMs;
     const abilities = await host.abilities();
     const machine = { name, credential, hardware: this.#machine.hardware };
-    const canRefresh = host.installer?.requestRefresh !== undefined;
-    const claim = { id, bootId, instance, ttl, abilities, canRefresh, machine };
+    const canRefresh =
+      (host.installer?.requestRefresh ?? (await host.packageLists())) !== undefined;
+    const { describesPackages } = host;
+    const claim = { id, bootId, instance, ttl, abilities, canRefresh, describesPackages, machine };
     const identity = await claimIdentity(this.#store, claim, signal);
     const linked = new LinkedController(signal, identity.lost);
     const until = linked.signal;
@@ -155,18 +158,20 @@ export class Agent {
         abilities,
         until,
         stopped: signal,
+        pollSoon: () => {
+          if (!this.#isPollDue) record.wake();
+          this.#isPollDue = true;
+        },
         endSession: () => {
           isLeaving = true;
           return identity.close();
         },
       };
-      const onChange = (): void => {
-        if (!this.#isPollDue) record.wake();
-        this.#isPollDue = true;
-      };
       this.#runs.context = { ...context, findMember: () => this.#findMember(until) };
-      await host.watchNeed(onChange, over.signal);
-      void keepRetiringBalancers(context, new LinkedController(until, over.signal).signal);
+      await host.watchNeed(context.pollSoon, over.signal);
+      const inSession = new LinkedController(until, over.signal).signal;
+      void keepRetiringBalancers(context, inSession);
+      if (describesPackages) void keepAnswering(context, inSession);
       await record.follow(async () => {
         while (!until.aborted && !isLeaving) await this.#step(context);
       });

@@ -1,3 +1,4 @@
+import type { PackageFacts } from '../policy/records/package-questions.ts';
 import { reasonOrDefault } from '../policy/records/record-types.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { type CheckOutcome, outcomeOf, type RotationOutcome } from './check-outcome.ts';
@@ -15,6 +16,7 @@ import {
   type Need,
   type NextVersion,
   type Obstacle,
+  type PackageLists,
   type Services,
   type TrialBoot,
   unknownVersion,
@@ -76,6 +78,19 @@ export class CompleteHost {
 
   async rescan(signal: AbortSignal): Promise<Need | undefined> {
     return this.#host.rescan?.(signal);
+  }
+
+  async packageLists(): Promise<PackageLists | undefined> {
+    return this.#host.packageLists?.();
+  }
+
+  get describesPackages(): boolean {
+    return this.#host.describePackage !== undefined;
+  }
+
+  async describePackage(name: string, signal: AbortSignal): Promise<PackageFacts> {
+    const facts = await this.#host.describePackage?.(name, signal);
+    return facts ?? { versions: [], fault: 'its agent cannot report packages' };
   }
 
   async watchNeed(onChange: () => void, signal: AbortSignal): Promise<void> {

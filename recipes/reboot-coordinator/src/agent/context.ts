@@ -30,6 +30,8 @@ export interface AgentContext {
   readonly until: AbortSignal;
   /** Aborts when the agent is stopped. */
   readonly stopped: AbortSignal;
+  /** Brings the next poll forward, because what the sources report may have changed. */
+  pollSoon(): void;
   /** Closes the session deliberately, because the host is about to go down. */
   endSession(): Promise<void>;
 }

@@ -17,6 +17,7 @@ export interface IdentityClaim {
   readonly ttl: number;
   readonly abilities: Abilities;
   readonly canRefresh: boolean;
+  readonly describesPackages: boolean;
   /** The details to record about this machine if it turns out to be a clone. */
   readonly machine: Omit<Parameters<typeof recordClone>[1], 'bootId'>;
 }
@@ -90,6 +91,7 @@ async function writeClaim(
     knowsNewKernel: true,
     ...claim.abilities,
     canRefresh: claim.canRefresh || undefined,
+    describesPackages: claim.describesPackages || undefined,
   };
   const timeoutAt = client.clock.now() + 2 * claim.ttl * 1000;
   for (;;) {

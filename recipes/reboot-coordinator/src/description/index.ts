@@ -55,5 +55,6 @@ export {
   marksOf,
   signText,
 } from './host-badges.ts';
+export { hasAllAnswers, packageLines, packageReport } from './package-report.ts';
 export { patchLines, patchReport } from './patch-report.ts';
 export { StatusChanges } from './status-changes.ts';

@@ -36,3 +36,4 @@ export type {
 } from './records/record-types.ts';
 export { voterFault } from './rules/host-rules.ts';
 export type { WaitKind, WaitReason } from './rules/wait-reason.ts';
+export { parseWanted, type WantedVersion } from './wanted-version.ts';

@@ -10,7 +10,7 @@ import { crashingCanary, deployDuringReboot } from './blame.ts';
 import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
-import { dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
+import { dnfFix, dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
 import { differingBatches, fullBootEverywhere, tightBoot } from './full-boot.ts';
 import { imageFallback, imageMonth, imageWithoutRuntime } from './images.ts';
 import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
@@ -21,6 +21,7 @@ import {
   libraryWithoutNeedrestart,
   lostMount,
   urgentFix,
+  vendorFix,
 } from './patched.ts';
 import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
@@ -62,6 +63,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     fullBootEverywhere,
     tightBoot,
     differingBatches,
+    vendorFix,
     urgentFix,
     backupDuringInstallation,
     libraryWithoutNeedrestart,
@@ -79,6 +81,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     replacedNginx,
     flappingServer,
     updateInSlot,
+    dnfFix,
     dnfLibrary,
     dnfWarning,
     imageFallback(flatcar),

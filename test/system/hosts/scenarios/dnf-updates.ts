@@ -10,9 +10,11 @@ import { RpmRepository } from '../rpm-repository.ts';
 import {
   assertNoFailedRequest,
   assertPatchedWithoutBlock,
+  assertUnproven,
   type Scenario,
   untilNamed,
   untilPatched,
+  untilProven,
 } from '../scenario.ts';
 
 const repository = new RpmRepository();
@@ -168,6 +170,33 @@ async function cutPowerDuringInstallation(fleet: Fleet): Promise<void> {
   assert.equal(fleet.guest(1).boots.length, boots + 1);
   for (const guest of fleet.guests) await guest.run('test -e /etc/configured');
 }
+
+export const dnfFix: Scenario = {
+  name: 'dnf-fix',
+  title: 'with dnf, the fixes of a library and of the kernel are proven once every host runs them',
+  usesDnf: true,
+  guests: 2,
+  agentOptions,
+  prepare,
+  async play(fleet) {
+    await untilPatched(fleet);
+    for (const [update, fix, before] of [
+      [library(2), 'libweb>=2-1.el9', /it has libweb 1:1-1.el9/],
+      [kernel('6.12.10-1'), 'kernel>=6.12.10-1.amzn2023', /it runs 6.12.9-1.amzn2023.x86_64/],
+    ] as const) {
+      await repository.upload(update);
+      const publishedAt = Date.now();
+      await assertUnproven(fleet, fix, before);
+      await fleet.order('groups', 'open', '--all', '--for', '4h', '--reason', 'CVE');
+      await untilProven(fleet, fix, publishedAt);
+    }
+    for (const guest of fleet.guests) {
+      assert.equal(await guest.run('cat /run/kernel'), kernelName('6.12.10-1'));
+      await guest.run('grep -q "libweb.so.2$" /proc/$(systemctl show -P MainPID web)/maps');
+    }
+    assertNoFailedRequest(fleet);
+  },
+};
 
 export const dnfMonth: Scenario = {
   name: 'dnf-month',

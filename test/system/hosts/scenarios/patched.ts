@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { Repository } from '../repository.ts';
 import {
   assertNoFailedRequest,
+  assertUnproven,
   installUpdate,
   longMs,
   type Scenario,
   untilDone,
   untilNamed,
   untilPatched,
+  untilProven,
   untilRebooted,
 } from '../scenario.ts';
 
@@ -82,13 +84,51 @@ export const urgentFix: Scenario = {
     const publishedAt = Date.now();
     await fleet.order('groups', 'open', '--all', '--reason', 'CVE');
     assert.equal((await fleet.ask('patched')).code, 5);
+    await assertUnproven(fleet, 'site>=2', /it has site 1/);
     await untilNamed(fleet, ['history'], 'installing');
     fleet.print(
       `the first installation began after ${Math.round((Date.now() - publishedAt) / 1_000)} s`,
     );
-    await untilPatched(fleet);
+    await untilProven(fleet, 'site>=2', publishedAt);
     for (const guest of fleet.guests)
       assert.match(await guest.run('dpkg-query --show site'), /\t2$/);
+    await untilPatched(fleet);
+    assertNoFailedRequest(fleet);
+  },
+};
+
+export const vendorFix: Scenario = {
+  name: 'vendor-fix',
+  title: "without --install, an opening refreshes the lists, and a vendor's fix is proven",
+  guests: 2,
+  agentOptions: serves,
+  async prepare(fleet) {
+    await repository.start(fleet);
+    for (const guest of fleet.guests) await guest.run('systemctl start nginx');
+  },
+  async play(fleet) {
+    const onAll = (script: string) =>
+      fleet.during(Promise.all(fleet.guests.map((guest) => guest.runAsService(script))));
+    await untilPatched(fleet);
+    repository.isAway = true;
+    await repository.upload(fleet, { name: 'site', version: '2' });
+    await fleet.order('groups', 'open', '--all', '--for', '4h', '--reason', 'CVE');
+    await untilNamed(fleet, ['patched'], 'since its group was opened: apt-get update');
+    repository.isAway = false;
+    await untilNamed(fleet, ['patched'], 'security updates are not installed: site');
+
+    const fix = { name: 'site', version: '1:3', source: 'shop', postinst: replaceLibssl };
+    await repository.uploadAsVendor(fleet, fix);
+    const publishedAt = Date.now();
+    await assertUnproven(fleet, 'site>=3', /2 of 2 hosts lack version 3/);
+    await onAll('sh -c "until apt-get -qq update; do sleep 2; done; apt-get -qq install site"');
+    await assertUnproven(fleet, 'shop>=3', /services run replaced code: .*nginx/);
+    await untilProven(fleet, 'shop>=3', publishedAt);
+    assert.deepEqual(
+      fleet.guests.map(({ boots }) => boots.length),
+      [2, 2],
+    );
+    await untilPatched(fleet);
     assertNoFailedRequest(fleet);
   },
 };

@@ -24,6 +24,11 @@ const containerMarkers = ['/run/systemd/container', '/run/.containerenv', '/.doc
 /** Backups and signatures that packages or administrators leave next to a kernel. */
 const nonKernelSuffix = /(?:\.(?:old|bak|orig|sig|hmac|dpkg-\w+|rpm\w+)|~)$/;
 
+export async function isContainer(root: string): Promise<boolean> {
+  for (const mark of containerMarkers) if (await hasPath(root, mark)) return true;
+  return false;
+}
+
 export async function runningKernel(root: string): Promise<string> {
   return (await textOf(root, '/proc/sys/kernel/osrelease')).trim() || release();
 }
@@ -33,7 +38,7 @@ export async function runningKernel(root: string): Promise<string> {
  * `/boot`, as in a container.
  */
 export async function readKernels(root: string): Promise<Kernels | undefined> {
-  for (const mark of containerMarkers) if (await hasPath(root, mark)) return undefined;
+  if (await isContainer(root)) return undefined;
   const running = await runningKernel(root);
   const installed = (await listFolder(root, '/boot'))
     .flatMap((name) => (nonKernelSuffix.test(name) ? [] : (kernelOfPath(name) ?? [])))

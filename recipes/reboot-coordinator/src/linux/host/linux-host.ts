@@ -15,6 +15,7 @@ import type {
   NextVersion,
   Obstacle,
   OnWait,
+  PackageLists,
   Rotation,
   Services,
 } from '../../agent/host.ts';
@@ -35,6 +36,7 @@ import {
 } from '../../checks/systemd-services-check.ts';
 import { checksApplication } from '../../policy/diagnosis/supervisors.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
+import type { PackageFacts } from '../../policy/records/package-questions.ts';
 import { isMountUnit } from '../../policy/records/stored-host.ts';
 import { readBootId } from '../../system/boot-id.ts';
 import { oneLine } from '../../system/format-text.ts';
@@ -57,6 +59,8 @@ import { readUptimeMs } from '../../system/uptime.ts';
 import { watchFiles } from '../../system/watch-files.ts';
 import { GrubTrials } from '../boot/grub-trials.ts';
 import { HostImage } from '../images/host-image.ts';
+import { aptLists } from '../packages/apt-lists.ts';
+import { describePackage } from '../packages/describe-package.ts';
 import { DetachedJob } from '../packages/detached-job.ts';
 import { InstalledVersions } from '../packages/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../packages/linux-installer.ts';
@@ -69,6 +73,7 @@ import {
 import { hasNeedrestart, restartCommand } from '../reboot-sources/needrestart.ts';
 import { RebootNeedDetector } from '../reboot-sources/reboot-required.ts';
 import type { SourceContext } from '../reboot-sources/reboot-source.ts';
+import { securityUpdatesName } from '../reboot-sources/security-updates.ts';
 import { RunInbox } from '../runs/run-inbox.ts';
 import { disabledUnitWarning } from './agent-systemd-unit.ts';
 import { findConflictingUpdaters } from './conflicting-updaters.ts';
@@ -99,6 +104,7 @@ export class LinuxHost implements Host {
   readonly #log: (line: string) => void;
   readonly #installer: LinuxInstaller | undefined;
   readonly #need: RebootNeedDetector;
+  readonly #aptLists: PackageLists;
   readonly #versions: HostVersions;
   readonly #service: BalancedService;
   readonly #files: StateFiles;
@@ -140,6 +146,7 @@ export class LinuxHost implements Host {
     this.#installer =
       options.install === undefined ? undefined : this.#installerOf(options.install);
     this.installer = this.#installer;
+    this.#aptLists = aptLists(this.#packageEnv);
     const { stateDirectory, dryRun } = options;
     this.runs = stateDirectory === undefined || dryRun ? undefined : new RunInbox(stateDirectory);
     this.trialBoot = options.trialBoot === true ? new GrubTrials(this.#root) : undefined;
@@ -164,9 +171,15 @@ export class LinuxHost implements Host {
     return this.#options.bootIdFile !== undefined && this.#root === '/';
   }
 
+  /** The environment of a package manager, which runs other people's scripts. */
+  get #packageEnv(): NodeJS.ProcessEnv {
+    const { NOTIFY_SOCKET: _, ...env } = withoutCredentials(this.#env);
+    return env;
+  }
+
   #installerOf(text: string): LinuxInstaller {
     const { stateDirectory } = this.#options;
-    const { NOTIFY_SOCKET: _, ...env } = withoutCredentials(this.#env);
+    const env = this.#packageEnv;
     const folder = resolve(stateDirectory ?? '', 'installation');
     const system = parseSystem(text, env, folder, this.#log);
     if (stateDirectory === undefined) throw new PolicyError('install requires stateDirectory');
@@ -307,10 +320,29 @@ export class LinuxHost implements Host {
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
     await this.#replaceBlockedImage(signal);
-    const need = await this.#need.ask(signal);
-    const why = this.#options.sources === undefined ? this.#imageFault : undefined;
-    if (need.needed === 'no' && why !== undefined) return { needed: 'unknown', why };
+    const need = await this.#askSources(signal, false);
     return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
+  }
+
+  async #askSources(signal: AbortSignal, isDecisive: boolean): Promise<Need> {
+    const need = await this.#need.ask(signal, isDecisive);
+    const why = this.#options.sources === undefined ? this.#imageFault : undefined;
+    return need.needed === 'no' && why !== undefined ? { needed: 'unknown', why } : need;
+  }
+
+  /** @internal */
+  describePackage(name: string, signal: AbortSignal): Promise<PackageFacts> {
+    return describePackage(name, this.#system(signal), () => this.#askSources(signal, true));
+  }
+
+  /** @internal */
+  async packageLists(): Promise<PackageLists | undefined> {
+    const { install, dryRun } = this.#options;
+    if (install === 'apt' || dryRun === true || this.#isSimulatedBoot) return undefined;
+    const readsLists = (await this.#need.sources()).some(
+      ({ name }) => name === securityUpdatesName,
+    );
+    return readsLists ? this.#aptLists : undefined;
   }
 
   /** @internal */

@@ -210,7 +210,11 @@ export async function askAll(
   }
   const unknowns = needs.flatMap((need) => (need.needed === 'unknown' ? [need.why] : []));
   if (unknowns.length > 0) return unknown(unknowns.join('; '));
-  return needs.find((need) => need.needed === 'no' && (need.uninstalled ?? need.unchecked)) ?? no;
+  return (
+    needs.find(
+      (need) => need.needed === 'no' && (need.uninstalled ?? need.outranked ?? need.unchecked),
+    ) ?? no
+  );
 }
 
 function needFromExit(

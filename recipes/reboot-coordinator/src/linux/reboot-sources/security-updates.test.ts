@@ -43,6 +43,20 @@ test('a security update counts even if a newer ordinary one hides it, or it is k
   assert.deepEqual((await ask(t, plan, policy.join(''))).uninstalled, ['shop=1', 'kept=1']);
 });
 
+test('a simulation that fails is repeated only if it could succeed without a change', async (t) => {
+  for (const [error, calls] of [
+    ['E: Unmet dependencies.', 1],
+    ['E: Dynamic MMap ran out of room.', 2],
+  ]) {
+    const root = new FakeRoot(t);
+    root.program('apt-get', `echo '${error}' >&2; exit 100`);
+    const source = securityUpdatesSource();
+    const context = { root: root.path, env: root.env, signal: t.signal, timeoutMs: 10_000 };
+    for (const _ of [1, 2]) assert.ok((await source.ask(context)).unchecked.includes(error));
+    assert.equal(root.callsOf('apt-get').length, calls);
+  }
+});
+
 test('a failed simulation proves nothing about updates, and is no reason to reboot', async (t) => {
   const { needed, unchecked } = await ask(t, 'echo unmet dependencies; exit 100');
   assert.equal(needed, 'no');

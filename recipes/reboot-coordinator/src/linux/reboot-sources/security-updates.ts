@@ -1,32 +1,22 @@
 /** Finds the security updates that apt knows of, whether or not anything is set to install them. */
 import type { Need } from '../../agent/host.ts';
+import { packagesMax } from '../../policy/records/package-lists.ts';
 import { listFolder } from '../../system/host-files.ts';
-import { failureOf, runProgram } from '../../system/shell-command.ts';
-import type { QueryResult } from '../../system/systemd.ts';
 import { changedAt } from '../packages/installer-files.ts';
 import { packageObstacle } from '../packages/package-state.ts';
-import { listBytesMax } from '../packages/package-system.ts';
+import { packageName } from '../packages/package-system.ts';
+import { type AptResult, aptPolicy, simulateUpgrade } from './apt-query.ts';
+import { findOutranked } from './outranked-updates.ts';
 import type { Source, SourceContext } from './reboot-source.ts';
 
-const pinFolder = '/etc/apt/preferences.d';
-const inputs = [
-  '/var/lib/dpkg/status',
-  '/var/lib/apt/lists',
+export const securityUpdatesName = 'security-updates';
+
+const inputs = ['/var/lib/dpkg/status', '/var/lib/apt/lists'];
+const settingFolders = [
   '/etc/apt',
-  '/etc/apt/preferences',
-  pinFolder,
-];
-/** Without its caches, apt writes nothing. */
-const readOnly = ['-o', 'Dir::Cache::pkgcache=', '-o', 'Dir::Cache::srcpkgcache='];
-/** Overrides the host's settings that would change the output, or forbid ignoring holds. */
-const defaults = ['APT::Get::Assume-Yes=false', 'APT::Get::Show-Versions=false', 'quiet=0'];
-/** A simulation takes no lock. */
-const simulation = [
-  'apt-get',
-  '-s',
-  '--ignore-hold',
-  ...defaults.flatMap((one) => ['-o', one]),
-  'dist-upgrade',
+  '/etc/apt/apt.conf.d',
+  '/etc/apt/preferences.d',
+  '/etc/apt/sources.list.d',
 ];
 
 /** Matches a package's versions from apt's candidate down to the installed one. Others are pinned. */
@@ -36,60 +26,58 @@ const upToCandidate =
 export function securityUpdatesSource(): Source {
   let last: { readonly stamp: string; readonly need: Need } | undefined;
   return {
-    name: 'security-updates',
+    name: securityUpdatesName,
     async ask(context) {
-      const pins = (await listFolder('/', pinFolder)).map((name) => `${pinFolder}/${name}`);
-      const stamp = String(await Promise.all([...inputs, ...pins].map(changedAt)));
+      const stamp = await stampOfInputs();
       if (last?.stamp === stamp) return last.need;
       // A simulation could outlast the installation, which would then no longer explain why the
       // other sources couldn't tell.
       const obstacle = await packageObstacle(context.root);
       if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
-      const found = await findUpdates(context);
+      const found = await findNeed(context);
       // This source never requests a reboot, so its failure leaves no doubt about one.
-      if ('fault' in found) return { needed: 'no', unchecked: found.fault };
-      const uninstalled = found.value.length > 0 ? found.value : undefined;
-      last = { stamp, need: { needed: 'no', uninstalled } };
-      return last.need;
+      const need: Need = 'fault' in found ? { needed: 'no', unchecked: found.fault } : found.value;
+      if ('value' in found || found.isLasting) last = { stamp, need };
+      return need;
     },
   };
 }
 
+async function stampOfInputs(): Promise<string> {
+  const filesIn = async (folder: string): Promise<string[]> =>
+    (await listFolder('/', folder)).map((name) => `${folder}/${name}`);
+  const settings = (await Promise.all(settingFolders.map(filesIn))).flat();
+  return String(await Promise.all([...inputs, ...settings].map(changedAt)));
+}
+
+async function findNeed(context: SourceContext): Promise<AptResult<Need>> {
+  const updates = await findUpdates(context);
+  if ('fault' in updates) return updates;
+  const ranked = await findOutranked(context);
+  if ('fault' in ranked) return ranked;
+  const uninstalled = updates.value.length > 0 ? updates.value : undefined;
+  const installable = new Set(updates.value.map(packageName));
+  const outranked = ranked.value.filter((name) => !installable.has(name)).slice(0, packagesMax);
+  return { value: { needed: 'no', uninstalled, ...(outranked.length > 0 && { outranked }) } };
+}
+
 /** Returns the installed packages that lack a security update, each as `name=version`. */
-async function findUpdates(context: SourceContext): Promise<QueryResult<string[]>> {
-  const plan = await runApt(simulation, context);
+async function findUpdates(context: SourceContext): Promise<AptResult<string[]>> {
+  const plan = await simulateUpgrade([], context);
   if ('fault' in plan) return plan;
   const found: string[] = [];
-  const others =
-    /^.* kept back:\n((?: .*\n)+)/m.exec(plan.value)?.[1]?.match(/\S+/g) ?? ([] as string[]);
-  // Each upgrade is `Inst NAME [OLD] (NEW ORIGINS [ARCHITECTURE])`.
-  for (const [, name = '', old, origins = ''] of plan.value.matchAll(
-    /^Inst (\S+) \[(\S+)\] \(\S+ ([^)]*)/gm,
-  )) {
-    if (/-security[:, ]/i.test(origins)) found.push(`${name}=${old}`);
+  const others = [...plan.value.kept];
+  for (const { name, old, isSecurity } of plan.value.upgrades) {
+    if (isSecurity) found.push(`${name}=${old}`);
     else others.push(name);
   }
   if (others.length === 0) return { value: found };
   // A newer ordinary update, as in a point release, hides a security update from the simulation.
-  const policy = await runApt(['apt-cache', 'policy', ...others], context);
+  const policy = await aptPolicy(others, context);
   if ('fault' in policy) return policy;
   for (const block of policy.value.split(/^(?=\S)/m)) {
     const { name, newer = '', old } = upToCandidate.exec(block)?.groups ?? {};
     if (/^ +\d+ \S+ \S+-security\//m.test(newer)) found.push(`${name}=${old}`);
   }
   return { value: found };
-}
-
-async function runApt(
-  words: readonly string[],
-  context: SourceContext,
-): Promise<QueryResult<string>> {
-  const env = { ...context.env, LC_ALL: 'C' };
-  const end = await runProgram([...words, ...readOnly], {
-    ...context,
-    env,
-    outputBytesMax: listBytesMax,
-  });
-  if (end.code === 0) return { value: end.output };
-  return { fault: `${words.slice(0, 2).join(' ')}: ${failureOf(end)}` };
 }

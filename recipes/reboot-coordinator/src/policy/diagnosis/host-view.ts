@@ -35,6 +35,8 @@ export interface HostView extends HostRecord {
   readonly knowsTarget?: boolean | undefined;
   /** Set if the agent refreshes its package lists when its group is opened. */
   readonly canRefresh?: true | undefined;
+  /** Set if the agent answers `patched --package`. */
+  readonly describesPackages?: true | undefined;
   readonly paused?: OperatorRequest | undefined;
   readonly isQuarantined: boolean;
   /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
@@ -97,6 +99,7 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
     ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
     ...(alive?.canRefresh === true ? { canRefresh: true } : {}),
+    ...(alive?.describesPackages === true ? { describesPackages: true } : {}),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, policy?.bootsMax),
     ...(removalAt === undefined ? {} : { removalAt }),

@@ -130,6 +130,13 @@ export class FleetKeys {
   passes(group: string): string {
     return `${this.root}paces/passes/${encodePart(group)}`;
   }
+  /**
+   * The prefix of the open questions of `patched --package`. It is among the paces, which existing
+   * join tokens may write.
+   */
+  get questions(): string {
+    return `${this.root}paces/questions/`;
+  }
   /** Exists while a condition of the fleet is not met. */
   get fleetConditions(): string {
     return `${this.root}conditions/fleet`;

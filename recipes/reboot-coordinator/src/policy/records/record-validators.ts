@@ -24,6 +24,7 @@ import {
   time,
 } from './field-validators.ts';
 import type { Labels } from './labels.ts';
+import type { FoundVersion, PackageAnswer } from './package-questions.ts';
 import type { RunRequest } from './record-types.ts';
 import {
   type AliveRecord,
@@ -146,6 +147,21 @@ const refusedMachine: FieldsOf<RefusedMachine> = {
   clone: optional(record({ name: text, seenAt: time })),
 };
 
+const foundVersion: FieldsOf<FoundVersion> = {
+  scheme: openEnum(),
+  name: anyText,
+  version: anyText,
+  isComplete: flag,
+  release: optional(anyText),
+};
+
+const packageAnswer: FieldsOf<PackageAnswer> = {
+  question: text,
+  versions: listOf(record(foundVersion)),
+  rebootReason: optional(anyText),
+  fault: optional(anyText),
+};
+
 const host: FieldsOf<StoredHost> = {
   id: text,
   group: text,
@@ -186,6 +202,9 @@ const host: FieldsOf<StoredHost> = {
   ),
   uninstalled: optional(record({ since: time, packages: texts })),
   refreshedFor: optional(time),
+  refreshFault: optional(anyText),
+  outranked: optional(texts),
+  packageAnswers: optional(listOf(record(packageAnswer))),
   updatedAt: optional(time),
   kernelChangedAt: optional(time),
   installed: optional(record({ at: time, packages: texts })),
@@ -233,6 +252,7 @@ const alive: FieldsOf<AliveRecord> = {
   supervisor: optional(text),
   refusesCommands: optional(flag),
   canRefresh: optional(flag),
+  describesPackages: optional(flag),
   knowsNewKernel: optional(flag),
   askedBy: optional(openEnum()),
 };
