@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
+import type { GroupPolicy } from '@lockstep/reboot-coordinator';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   holding,
@@ -13,6 +14,7 @@ import {
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
+import { initialPolicy } from '../../../test/support/reboot-setup.ts';
 import { assertEnds, rowsOf } from '../support/outcomes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-reboot-'));
@@ -137,6 +139,51 @@ describe('groups and fleet', () => {
       const { stderr } = await member.at('reboot', 'groups', 'open', ...words, '--reason', 'CVE');
       assert.match(stderr, /specify either a group or --all/);
     }
+  });
+
+  const warningsOf = async (...words: string[]): Promise<string> => {
+    const { stderr, exitCode } = await member.at('reboot', ...words);
+    assert.equal(exitCode, 0, stderr);
+    return stderr;
+  };
+
+  test('groups open shortens the canary period, and warns of what would outlast the opening', async () => {
+    const open = ['groups', 'open', 'cve', '--reason', 'CVE'];
+    await printed(member, 'groups', 'set', 'cve', '--limit', '1');
+    await printed(member, ...open);
+    await printed(member, 'groups', 'set', 'cve', '--canary-for', '4h');
+    assert.match(await warningsOf(...open, '--for', '4h'), /cve \(4h\) outlasts --for/);
+    assert.match(await warningsOf(...open, '--canary-for', '2h'), /cve \(2h\) outlasts --for/);
+    assert.deepEqual(await json(member, ...open, '--canary-for', '5m'), {
+      opened: 'cve',
+      forMs: 3_600_000,
+      canaryForMs: 300_000,
+    });
+    const { opened, canaryForMs } = (await json(member, 'groups', 'get', 'cve')) as never;
+    assert.deepEqual([opened.canaryForMs, canaryForMs], [300_000, 4 * 3_600_000]);
+    await member.client.put(new FleetKeys().halt('cve'), '{"at":1,"reason":"a test"}');
+    assert.match(await warningsOf(...open, '--for', '5h'), /^[^\n]*"cve" is halted[^\n]*\n$/);
+    await printed(member, 'resume', '--group', 'cve');
+    await printed(member, 'groups', 'remove', 'cve');
+  });
+
+  test('groups set and fleet set warn if a typed canary period outlasts every window', async () => {
+    const set = ['groups', 'set', 'short'];
+    const outlasts = /period of group short \(1h\) outlasts its maintenance window \(1h\)/;
+    await printed(member, ...set, '--limit', '1', '--window', 'Sun 02:00-03:00');
+    assert.match(await warningsOf(...set, '--canary-for', '1h'), outlasts);
+    await printed(member, ...set, '--window', 'daily 02:00-03:00', '--window', 'Sat 12:00-16:00');
+    assert.match(await warningsOf('fleet', 'set', '--window', 'daily 00:00-06:00'), outlasts);
+    await printed(member, ...set, '--canary', 'web');
+    await printed(member, 'fleet', 'set', '--no-windows');
+    await printed(member, 'groups', 'remove', 'short');
+  });
+
+  test("a group from init keeps its period when it gets another group's canary", async () => {
+    await member.client.put(new FleetKeys().group('first'), JSON.stringify(initialPolicy('first')));
+    const set = await json(member, 'groups', 'set', 'first', '--canary', 'web');
+    assert.equal((set as GroupPolicy).canaryForMs, 3_600_000);
+    await printed(member, 'groups', 'remove', 'first');
   });
 
   test('groups set and fleet set warn if no reboot can ever begin', async () => {

@@ -120,3 +120,57 @@ for (const [what, fleet, expected] of [
 ]) {
   test(`a group's only host ${what}`, () => assert.match(reasonOf(fleet), expected));
 }
+
+const byDefault = (name, more) =>
+  own(name, { canaryForMs: 60 * minuteMs, isDefaultCanary: true, isDefaultPeriod: true, ...more });
+const closed = { windows: ['Sun 02:00-04:00'] };
+const both = { db: waiting(kernel), web: waiting(kernel) };
+const webFirst = /only host, so group web tests v2 first/;
+const opened = (canaryForMs) => ({
+  opened: { ...request, until: now + 90 * minuteMs, canaryForMs },
+});
+
+for (const [what, { ofDb, ofWeb = own('web'), records, ...fleet }, expected] of [
+  ['lets a group with spare hosts go first', both, webFirst],
+  ['waits if it sees an update first', { db: waiting(packages('libc=2'), 59) }, mayGet],
+  ['goes ahead with its own update after an hour', { db: waiting(packages('redis=2'), 60) }, goes],
+  ['goes ahead for an unnamed update', { db: waiting({ target: 'v1' }) }, goes],
+  ['waits behind a pause', { ...both, records: { [keys.groupPause('web')]: request } }, /paused/],
+  ['ignores a group whose window is closed', { ...both, ofWeb: own('web', closed) }, goes],
+  ['does not wait for a closed group to ask', { db: both.db, ofWeb: own('web', closed) }, goes],
+  [
+    'waits for an opened group',
+    { ...both, ofWeb: own('web', { ...closed, ...opened() }) },
+    webFirst,
+  ],
+  [
+    'waits for an open group beside a closed one',
+    {
+      ...both,
+      hosts: ['app-1', 'app-2', 'web-1', 'web-2'],
+      records: { [keys.group('app')]: own('app', closed) },
+    },
+    mayGet,
+  ],
+  [
+    'waits while 46 minutes remain',
+    { ...both, ofDb: { windows: ['daily 12:00-12:46'] } },
+    webFirst,
+  ],
+  [
+    'goes ahead in the last 45 minutes',
+    { ...both, ofDb: { windows: ['daily 12:00-12:45'] } },
+    goes,
+  ],
+  [
+    'waits only as long as its opening says',
+    { db: waiting(kernel, 5), ofDb: opened(5 * minuteMs) },
+    goes,
+  ],
+  ['ignores another default canary', { ...both, ofWeb: byDefault('web') }, goes],
+]) {
+  test(`with the default canary, a group's only host ${what}`, () => {
+    const groups = { [keys.group('db')]: byDefault('db', ofDb), [keys.group('web')]: ofWeb };
+    assert.match(reasonOf({ ...fleet, records: { ...groups, ...records } }), expected);
+  });
+}

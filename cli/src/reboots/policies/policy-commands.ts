@@ -1,6 +1,5 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
 import { defineCommand, group, printableText, repeated, warn } from '../../framework/index.ts';
-import { parseForOption } from '../option-values.ts';
 import { withOperator } from '../with-operator.ts';
 import { fleetAnswer, groupsAnswer } from './policy-output.ts';
 import { settingOptions } from './setting-options.ts';
@@ -75,25 +74,16 @@ lockstep reboot groups get web --output json`,
       options: {
         '--all': 'open every group',
         '--for <duration>': { help: 'how long before the windows apply again', default: '1h' },
+        '--canary-for <duration>': 'shorten the canary period during that time',
         '--reason <text>': 'reason to record in the history (required)',
       },
       examples: `
 lockstep reboot groups set web --limit 1 --window 'Sat 02:00-05:00'
 lockstep reboot groups open web --for 4h --reason CVE-2027-1234
-lockstep reboot groups open --all --for 4h --reason CVE-2027-1234`,
-      async run(context, { name, all, reason = '', for: length }) {
-        const time = parseForOption(length);
-        const { changeGroups } = await import('./change-groups.ts');
-        const names = await changeGroups(context, { name, all }, (operator, one) =>
-          operator.openGroup(one, reason, time),
-        );
-        return {
-          json: { opened: name ?? names, ...time },
-          text: names.map(
-            (one) =>
-              `hosts in group ${one} may reboot outside the maintenance windows for ${length}`,
-          ),
-        };
+lockstep reboot groups open --all --canary-for 5m --reason CVE-2027-1234`,
+      async run(context, { name, all, reason = '', for: length, canaryFor }) {
+        const { openGroups } = await import('./open-groups.ts');
+        return openGroups(context, { name, all, reason, length, canaryFor });
       },
     }),
     defineCommand({

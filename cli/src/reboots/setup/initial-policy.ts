@@ -1,6 +1,11 @@
 import type { GroupPolicy } from '@lockstep/reboot-coordinator';
+import { policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 
-/** Returns the policy that `init` gives a new group. */
+/**
+ * Returns the policy that `init` gives a new group. Its period is marked as the default, but its
+ * canary isn't, so that the group tests updates for other groups too.
+ */
 export function initialPolicy(group: string): GroupPolicy & { readonly canaryForMs: number } {
-  return { limit: { count: 1 }, canary: group, canaryForMs: 3_600_000 };
+  const canaryForMs = policyDefaults.newCanaryForMs;
+  return { limit: { count: 1 }, canary: group, canaryForMs, isDefaultPeriod: true };
 }

@@ -22,6 +22,8 @@ export type Opening =
 
 const yearMs = 365 * dayMs;
 const lookaheadMs = 3_653 * dayMs;
+/** Enough open periods to cover a month of daily windows. */
+const spansMax = 40;
 const timeMsMax = Date.UTC(9_000, 0);
 
 /** A cached search result. Valid from `from` until `opening` ends. */
@@ -97,6 +99,19 @@ export class Schedule {
   neverOpens(now: number): boolean {
     const opening = this.at(now);
     return !opening.isOpen && opening.opensAt === undefined;
+  }
+
+  /** Returns the length of the longest of the next open periods; 0 if there is none. */
+  longestOpenMs(now: number): number {
+    const limit = limitFrom(now);
+    let longestMs = 0;
+    // Start a little earlier, so that a period that has already begun counts in full.
+    let span = this.#search(now - dayMs, limit);
+    for (let left = spansMax; span !== undefined && left > 0; left--) {
+      if (span.to > now) longestMs = Math.max(longestMs, span.to - span.from);
+      span = this.#search(span.to, limit);
+    }
+    return longestMs;
   }
 
   #openingAfter(now: number): Span | undefined {

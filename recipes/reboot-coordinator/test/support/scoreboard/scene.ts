@@ -105,13 +105,26 @@ export class Scene {
   }
 
   /** Adds the group `web`, with hosts that have packages and a boot loader. */
-  async servers(setup: { installs: boolean; hasTrials: boolean }): Promise<Server[]> {
+  servers(setup: { installs: boolean; hasTrials: boolean }): Promise<Server[]> {
+    return this.serverGroup('web', 3, { canary: 'web', ...shortCanary }, setup);
+  }
+
+  async serverGroup(
+    name: string,
+    size: number,
+    policy: Partial<GroupPolicy>,
+    { installs = true, hasTrials = false } = {},
+  ): Promise<Server[]> {
     const { fleet, site } = this;
-    await this.set('web', { limit: { count: 1 }, canary: 'web', ...shortCanary });
-    for (const id of ['web-1', 'web-2', 'web-3'])
-      site.servers.push(new Server(fleet, id, 'web', site, { options: agentDefaults, ...setup }));
+    await this.set(name, { limit: { count: 1 }, ...policy });
+    const setup = { options: agentDefaults, installs, hasTrials };
+    const added = Array.from(
+      { length: size },
+      (_, at) => new Server(fleet, `${name}-${at + 1}`, name, site, setup),
+    );
+    site.servers.push(...added);
     await this.pass(2 * minute);
-    return site.servers;
+    return added;
   }
 
   join(id: string, group = 'web'): Machine {
