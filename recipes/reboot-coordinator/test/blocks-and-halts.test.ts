@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipTime } from '../../../test/support/time/skip-time.ts';
+import { FleetKeys } from '../src/policy/records/keys.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 import { failWithV2, startTwoGroups } from './support/two-groups.ts';
 
@@ -125,4 +126,35 @@ test('a soak period longer than the other deadlines fails no host, even if a che
   await fleet.pass(5_000);
   web.failChecks(undefined);
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
+});
+
+test('a host that was rolled back in order is not blamed for a later halt', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('db', { limit: { count: 1 }, breakAfter: 1 });
+  const [failing, healthy] = fleet.addGroup('db', 2, { verifyWithinMs: minuteMs });
+  for (const version of ['v2', 'v1']) {
+    healthy.habits.installed = version;
+    if (version === 'v1') healthy.shutDown(5_000);
+    await fleet.pass(2 * minuteMs);
+  }
+  Object.assign(failing.habits, { installed: 'v3', comesUp: () => failing.failChecks('HTTP 500') });
+  await fleet.inState('db-1', 'failed');
+  await fleet.pass(5_000);
+  const blamed = async (): Promise<string[]> => {
+    const { groups } = await fleet.status();
+    return [
+      ...new Set(groups[0].waitReasons.flatMap(({ message }) => message.match(/db-\d/g) ?? [])),
+    ];
+  };
+  const [alert] = (await fleet.history()).filter(({ kind }) => kind === 'breaker open');
+  assert.deepEqual([await blocksAndHaltsOf(fleet), await blamed()], [['db', 'v2'], ['db-1']]);
+  assert.doesNotMatch(alert.reason, /db-2/);
+
+  // 2.0 recorded every failure of the group with the halt.
+  const { kvs } = await fleet.run(fleet.client.range({ prefix: 'reboot/failures/' }));
+  const failures = kvs.map(({ value }) => JSON.parse(value));
+  assert.equal(failures.length, 2);
+  const halt = JSON.stringify({ at: 1, reason: '2 failures', failures });
+  await fleet.run(fleet.client.put(new FleetKeys().halt('db'), halt));
+  assert.deepEqual(await blamed(), ['db-1']);
 });

@@ -123,8 +123,8 @@ async function writeHalt(
   const { client, keys, clock } = store;
   const due = [...fleet.groups.values()].find((one) => !one.hasRecordedHalt && one.isHalted);
   if (due === undefined) return undefined;
-  const { name: group, failures } = due;
-  const halt = summarizeFailures(failures.values(), clock.now());
+  const { name: group, haltFailures } = due;
+  const halt = summarizeFailures(haltFailures, clock.now());
   const [at, reason] = [
     halt.at,
     `${failuresText(fleet, halt)}; ${groupRemedy(fleet, group, halt)}`,

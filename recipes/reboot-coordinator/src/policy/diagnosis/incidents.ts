@@ -215,8 +215,7 @@ class RootCauses {
   }
 
   #haltCause(name: string): Cause {
-    const group = this.#fleet.groups.get(name);
-    const failures = group?.halt?.failures ?? [...(group?.failures.values() ?? [])];
+    const failures = this.#fleet.groups.get(name)?.haltFailures ?? [];
     const [version, ...others] = new Set(failures.map((one) => one.version));
     const isOfVersion = others.length === 0 && this.#isBlocked(version);
     return isOfVersion ? ['version', version] : ['halted', name];

@@ -81,7 +81,8 @@ export function wrongClock({
 
 export function haltedRollout({ fleet, group, now }: GroupContext): WaitReason | undefined {
   if (group.policy === undefined || !group.isHalted) return undefined;
-  const halt = group.halt ?? summarizeFailures(group.failures.values(), now);
+  const failures = group.haltFailures;
+  const halt = group.halt ? { ...group.halt, failures } : summarizeFailures(failures, now);
   const remedy = groupRemedy(fleet, group.name, halt);
   const message = `the rollout in ${group.title} is halted: ${failuresText(fleet, halt)}; ${remedy}`;
   return { ...lastingReason('halted', message), remedy: resumeGroupRemedy(group.name) };
