@@ -7,7 +7,7 @@ import { Fleet } from '../policy/fleet/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { openingText, unknownGroupText } from './format-group.ts';
 import { historyLine, historySentence, logLine } from './format-history.ts';
-import { reasonText } from './format-host.ts';
+import { reasonText, retryWaitOf, waitEndText } from './format-host.ts';
 import { hostLines } from './format-host-details.ts';
 import { durationOption, roundedDuration, utcTime } from './format-time.ts';
 import { marksOf } from './host-badges.ts';
@@ -188,6 +188,17 @@ test('reasonText says when a host that returned its slot tries again', () => {
     block && reasonText(block, now),
     `on the last attempt, ${gaveBack}; retrying in 10 min`,
   );
+  const retry = retryWaitOf(hosts[0]);
+  assert.equal(retry && waitEndText(retry, utcTime), 'retrying at 2026-05-04T12:10:00Z');
+});
+
+test("waitEndText gives the end of a wait, but not a closed window's time twice", () => {
+  const textOf = (kind) => waitEndText({ kind, message: '', until: now }, () => '12:00');
+  assert.deepEqual(['gap', 'condition', 'window_closed'].map(textOf), [
+    'until 12:00',
+    'rechecking at 12:00',
+    undefined,
+  ]);
 });
 
 test('reasonText says how long a reason lasts', () => {

@@ -173,6 +173,24 @@ export function reasonText({ kind, message, until }: WaitReason, now: number): s
   }
 }
 
+/**
+ * Returns when a wait ends, as words to follow its message; undefined if that is unknown, or if the
+ * message already says it.
+ */
+export function waitEndText(
+  { kind, until }: WaitReason,
+  formatTime: (at: number) => string,
+): string | undefined {
+  if (until === undefined || kind === 'window_closed') return undefined;
+  if (kind === 'later') return `retrying at ${formatTime(until)}`;
+  return `${kind === 'condition' ? 'rechecking at' : 'until'} ${formatTime(until)}`;
+}
+
+/** Returns the wait of a host that will retry after a failed attempt, unless another comes first. */
+export function retryWaitOf({ whyNot: [first] = [] }: HostStatus): WaitReason | undefined {
+  return first?.kind === 'later' && first.until !== undefined ? first : undefined;
+}
+
 /** Describes which of these hosts are waiting for a group-wide or fleet-wide reason. */
 export function blockText(reason: WaitReason, hosts: readonly HostStatus[], now: number): string {
   const names = hosts

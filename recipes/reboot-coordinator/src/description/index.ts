@@ -35,10 +35,12 @@ export {
   refusalTexts,
   remainingWaits,
   remedyText,
+  retryWaitOf,
   runsBlockedVersion,
   runText,
   stateText,
   versionText,
+  waitEndText,
 } from './format-host.ts';
 export { hostLines } from './format-host-details.ts';
 export {
