@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;
@@ -223,5 +223,34 @@ test('a request to reboot outside the windows expires after an hour', async (t) 
   assert.deepEqual(
     [end?.host, end?.by, end?.reason],
     ['web-2', 'coordinator', 'the reboot request expired'],
+  );
+});
+
+/** Returns a fleet in which web-1 is up to date and web-2 needs a reboot, and both are off. */
+async function startWithHostsOff(t: TestContext): Promise<TestFleet> {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 }, windows: ['2031-01-01 02:00-06:00'] });
+  const machines = fleet.addGroup('web', 2, { name: 'www' });
+  machines[1].habits.installed = 'v2';
+  await fleet.inState('web-2', 'waiting');
+  for (const machine of machines) machine.killAgent();
+  await fleet.until(({ hosts }) => hosts.every(({ isAlive }) => !isAlive));
+  return fleet;
+}
+
+async function statesOf(fleet: TestFleet): Promise<string[]> {
+  return [(await fleet.host('web-1')).state, (await fleet.host('web-2')).state];
+}
+
+test('a withdrawn request disappears from a disconnected host, but its own request stays', async (t) => {
+  const fleet = await startWithHostsOff(t);
+  for (const host of ['web-1', 'web-2']) await fleet.run(fleet.operator.now(host));
+  assert.deepEqual(await statesOf(fleet), ['waiting', 'waiting']);
+  for (const host of ['web-1', 'web-2']) await fleet.run(fleet.operator.resume({ host }));
+  assert.deepEqual(await statesOf(fleet), ['idle', 'waiting']);
+  const own = (await fleet.history()).filter(({ by, host }) => by === 'tester' && host);
+  assert.deepEqual(
+    own.map(({ name }) => name),
+    Array(4).fill('www'),
   );
 });
