@@ -60,6 +60,7 @@ monthly window, a deploy and a restart                          |  0 | 3 v2     
 monthly window of the fleet                                     |  0 | 3 v2                           | none
 monthly window, used in its last minutes                        |  0 | 1 v2                           | none
 monthly window, opened early                                    |  0 | 3 v2                           | none
+monthly window, opened for the default hour                     |  0 | 3 v2                           | none
 monthly window, opened too briefly                              |  2 | 3 v2                           | 2 long wait @8d, 2 long wait @14d, 2 long wait @21d
 monthly window, opened for two weeks in vain                    |  0 | 4 v1                           | 3 long wait @7d, 3 long wait @14d
 monthly window, an urgent reboot                                |  0 | 2 v1, 1 v2                     | none
@@ -90,6 +91,8 @@ monthly window of the canary group only (!)                     |  3 | 4 v2     
 long blackout                                                   |  0 | 3 v2                           | none
 long blackout, then no progress (!)                             |  0 | 2 v1, 1 v2                     | 2 long wait @27d
 weekly window                                                   |  0 | 3 v2                           | none
+one-hour window, the default canary                             |  0 | 3 v2                           | none
+one-hour window, an only host a day before the others           |  0 | 3 v2                           | none
 weekly window, missed                                           |  0 | 3 v1                           | 3 long wait @7d, 3 long wait @14d
 window that never opens                                         |  0 | 3 v1                           | 1 stands still @56h, 3 long wait @14d, 1 stands still @14d
 window that opens in a year                                     |  0 | 3 v1                           | 3 long wait @7d, 3 long wait @14d

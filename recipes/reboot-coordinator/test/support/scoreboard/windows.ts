@@ -1,6 +1,7 @@
 /** Waits for a maintenance window, and stalls that look like them. */
 import assert from 'node:assert/strict';
 import type { GroupPolicy } from '@lockstep/reboot-coordinator';
+import { initialPolicy } from '../../../../../test/support/reboot-setup.ts';
 import type { Machine } from '../fleet.ts';
 import {
   day,
@@ -71,6 +72,14 @@ async function rebootUrgently(scene: Scene): Promise<void> {
   const options = { ignoresWindows: true, forMs: 10 * minute };
   await scene.act((operator) => operator.now('web-1', 'urgent', options));
   await scene.pass(25 * minute);
+}
+
+const oneHour = { windows: ['Sun 02:00-03:00'] };
+
+/** Visits the start of a one-hour window, and the time at which a default canary period ends. */
+async function useHour(scene: Scene, opensAt: number): Promise<void> {
+  await scene.skipTo(opensAt, 3 * minute);
+  await scene.skipTo(opensAt + 15 * minute, 4 * minute);
 }
 
 const blackouts = ['2030-01-01..2030-01-20 00:00-24:00'];
@@ -244,6 +253,26 @@ export const windows: Record<string, Scenario> = {
     await scene.install('v2', web);
     await scene.days(1);
     await scene.skipTo(4 * day + 2 * hour, 25 * minute);
+  },
+  async 'one-hour window, the default canary'(scene) {
+    await scene.install('v2', await scene.web({ ...initialPolicy('web'), ...oneHour }));
+    await useHour(scene, 5 * day + 2 * hour);
+    await scene.days(8);
+  },
+  async 'one-hour window, an only host a day before the others'(scene) {
+    const web = await scene.web({ ...initialPolicy('web'), ...oneHour }, 2);
+    const ofDb = { ...initialPolicy('db'), isDefaultCanary: true, windows: ['Sat 02:00-03:00'] };
+    await scene.install('v2', [...web, ...(await scene.group('db', ofDb))]);
+    await scene.skipTo(4 * day + 2 * hour, 3 * minute);
+    await useHour(scene, 5 * day + 2 * hour);
+    await scene.days(8);
+  },
+  async 'monthly window, opened for the default hour'(scene) {
+    await waitForMonthly(scene, initialPolicy('web'));
+    await scene.skipTo(day);
+    await openEarly(scene, hour, 0);
+    await useHour(scene, day + 2 * minute);
+    await scene.days(8);
   },
   'weekly window, missed': twoWeeks({ policy: { windows: ['Sat 02:00-06:00'] } }),
   // Such a window can't be set, so this one is over before the kernel arrives.
