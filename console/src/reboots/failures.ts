@@ -5,11 +5,7 @@ import {
   hostName,
   runsBlockedVersion,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type {
-  FailureRecord,
-  FleetStatus,
-  HostStatus,
-} from '@lockstep/reboot-coordinator/internal/policy';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Fleet,
   firstOf,
@@ -119,7 +115,7 @@ function failureOf(
   );
   const [ofBlock, ofHalts] = [
     block?.failures ?? [],
-    haltedGroups.flatMap((name) => haltFailuresOf(fleet, name)),
+    haltedGroups.flatMap((name) => fleet.groups.get(name)?.haltFailures ?? []),
   ];
   const ownHosts = [
     ...new Set(problems.flatMap((one) => (isOutage(one) && hosts.get(one.host)) || [])),
@@ -171,11 +167,6 @@ function isOutage(symptom: Symptom): symptom is Symptom & { readonly of: 'host' 
 /** Returns whether an overdue host is back, and only has to keep passing its checks. */
 function isSoaking({ overdueIn, isAlive, problems }: HostStatus): boolean {
   return overdueIn === 'verifying' && isAlive && !firstOf(problems, 'unhealthy');
-}
-
-function haltFailuresOf(fleet: Fleet, name: string): readonly FailureRecord[] {
-  const group = fleet.groups.get(name);
-  return group?.halt?.failures ?? [...(group?.failures.values() ?? [])];
 }
 
 function currentReportOf(host: HostStatus): FailureReport[] {

@@ -2,7 +2,9 @@ import {
   awaitedBlockedVersion,
   hostName,
   hostSigns,
+  retryWaitOf,
   signText,
+  waitEndText,
   withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/internal/policy';
@@ -13,7 +15,7 @@ import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { emptyPage } from '../page/empty-states.ts';
-import { countOf, countText, failureText, secondsText } from '../page/format.ts';
+import { countOf, countText, failureText, formatTime, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { failureCards } from './failure-view.ts';
 import { outageOf } from './failures.ts';
@@ -106,6 +108,8 @@ function overview({ status }: FleetViewModel): TemplateResult {
       return outageOf(host)?.kind === 'unhealthy' ? 'down' : `down, ${signText('absent')}`;
     if (isIdleAtRisk(host)) return `at risk on ${host.version}`;
     if (blocked !== undefined) return `waiting: ${blocked} is blocked`;
+    const retry = retryWaitOf(host);
+    if (retry !== undefined) return `waiting, ${waitEndText(retry, formatTime)}`;
     return awaited
       ? `waiting ${secondsText((at - host.since) / 1000)} for ${awaited}`
       : `${signText(host.state)} ${stateTimeText(host.state, at - host.since)}`;

@@ -5,9 +5,11 @@ import {
   hostName,
   marksOf,
   operatorRequestText,
+  retryWaitOf,
   runsBlockedVersion,
   runText,
   signText,
+  waitEndText,
   withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
@@ -178,7 +180,9 @@ function hiddenProblemOf({ slot, problems, unhealthyCause }: HostStatus): string
 /** Returns what a host is doing that its state doesn't reveal. */
 function activitiesOf(host: HostStatus, picture: FleetViewModel): [HostSign, string][] {
   const canaryUpdate = canaryUpdateOf(host);
+  const retry = retryWaitOf(host);
   const all: [HostSign, string | false | undefined][] = [
+    ['waiting', retry && waitEndText(retry, formatTime)],
     ['draining', host.slot?.isRunning ? 'running a command' : runText(host) && 'for a run'],
     ['verifying', isStarting(host) && 'starting'],
     ['verifying', canaryUpdate && `canary for ${canaryUpdate}`],

@@ -8,9 +8,11 @@ import {
   operatorRequestText,
   patchIssueText,
   remedyText,
+  retryWaitOf,
   runsBlockedVersion,
   runText,
   signText,
+  waitEndText,
   withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
@@ -181,7 +183,9 @@ function whyNot(
   const item = (reason: WaitReason) => {
     const link = failureReason(reason, host, fleet, picture);
     if (link !== undefined) return html`<li>${link}</li>`;
-    const [{ kind, until }, message] = [reason, withoutRemedy(reason)];
+    const [{ kind }, message] = [reason, withoutRemedy(reason)];
+    const end = waitEndText(reason, formatTime);
+    const hint = reason === retryWaitOf(host) ? '; “Reboot now” skips the wait' : '';
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
       (kind === 'full' && other.group === host.group) ||
@@ -198,7 +202,7 @@ function whyNot(
       .map((one, at) => html`${at === 0 ? '' : ', '}${hostLink(one)}`);
     return html`
       <li><span>${withHostLinks(app.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
-        ${until === undefined ? nothing : html`<span class="quiet">until ${formatTime(until)}</span>`}</li>`;
+        ${end === undefined ? nothing : html`<span class="quiet">${end}${hint}</span>`}</li>`;
   };
   return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${host.whyNot?.map(item)}</ul></div>`;
 }

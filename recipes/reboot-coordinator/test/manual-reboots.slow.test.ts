@@ -254,3 +254,10 @@ test('a withdrawn request disappears from a disconnected host, but its own reque
     Array(4).fill('www'),
   );
 });
+
+test('an expired request disappears from a disconnected host', async (t) => {
+  const fleet = await startWithHostsOff(t);
+  await fleet.run(fleet.operator.now('web-1', 'a test', { forMs: 60_000 }));
+  await fleet.pass(90_000);
+  assert.deepEqual(await statesOf(fleet), ['idle', 'waiting']);
+});

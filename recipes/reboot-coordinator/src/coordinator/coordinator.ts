@@ -29,6 +29,7 @@ import { CanaryPassRecorder } from './canary-pass-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
 import { removeHost } from './remove-host.ts';
 import { RestoreGuard } from './restore-guard.ts';
+import { withdrawManualRequest } from './withdraw-manual-request.ts';
 import { writeBlockOrHalt } from './write-blocks-and-halts.ts';
 import { DecisionWriter } from './write-decisions.ts';
 
@@ -354,6 +355,8 @@ async function expirePausesAndRequests(
       },
       call,
     );
+    if (kind === 'now' && 'host' in scope)
+      await withdrawManualRequest(store, scope.host, { by: 'coordinator', ...call });
   }
   return next;
 }
