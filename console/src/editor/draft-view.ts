@@ -4,6 +4,7 @@ import type { ConsoleState } from '../console-state.ts';
 import { countOf } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
+import type { Conflict } from '../values/three-way-merge.ts';
 import { formLabels } from '../values/value-format.ts';
 import { differenceBox, formatPicker } from '../values/value-view.ts';
 import { lineBreakWarning } from './line-break-warning.ts';
@@ -99,19 +100,19 @@ function conflictNotice({ now }: ConsoleState, open: OpenKey, { base }: Draft): 
       </div>`;
   }
   const { merged } = open;
-  const { collisions = 0, taken = 0 } = merged ?? {};
+  const { conflicts = [], taken = 0 } = merged ?? {};
   const difference = () =>
     differenceBox(base && valueIn(base), valueIn(kv), {
       hiddenKey: undefined,
       linesMax: conflictLinesMax,
     });
   const mergeButton = html`<button type="button" class="primary" @click=${choose(() => open.mergeDraft())}
-    >${collisions === 0 ? 'Merge both changes' : 'Merge the rest'}</button>`;
+    >${conflicts.length === 0 ? 'Merge both changes' : 'Merge the rest'}</button>`;
   return html`
     <div class="notice" id="conflict">
       <p><strong>This key was changed while you were editing,</strong> ${writeInfo(kv, now)}</p>
       <div class="theirs" tabindex="0" role="group" aria-label="The other change">${guard([base, kv], difference)}</div>
-      ${taken === 0 ? nothing : collisions === 0 ? html`<p>That change does not affect the lines you edited.</p>` : collisionNote(collisions, merged?.lost ?? [])}
+      ${taken === 0 ? html`<p>Only changes to different fields of a JSON object can be merged.</p>` : mergeNote(conflicts)}
       <div class="actions">
         ${taken === 0 ? nothing : mergeButton}
         <button type="button" @click=${choose(() => open.edit())}>Discard my changes</button>
@@ -120,8 +121,10 @@ function conflictNotice({ now }: ConsoleState, open: OpenKey, { base }: Draft): 
     </div>`;
 }
 
-function collisionNote(count: number, lost: readonly string[]): TemplateResult {
+function mergeNote(conflicts: readonly Conflict[]): TemplateResult {
+  if (conflicts.length === 0) return html`<p>That change does not conflict with yours.</p>`;
+  const lines = conflicts.map(({ path, theirs = '(removed)' }) => `${path.join('.')}: ${theirs}`);
   return html`
-    <p>The changes conflict in ${countOf(count, 'place')}, where merging will keep your lines${lost.length === 0 ? '.' : ' instead of these:'}</p>
-    ${lost.length === 0 ? nothing : html`<pre class="theirs lost">${lost.join('\n')}</pre>`}`;
+    <p>You have both changed ${countOf(conflicts.length, 'field')}, where merging will keep your version instead of theirs:</p>
+    <pre class="theirs lost">${lines.join('\n')}</pre>`;
 }

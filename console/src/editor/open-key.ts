@@ -9,7 +9,7 @@ import {
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
-import { type MergeResult, merge, mergeJson } from '../values/three-way-merge.ts';
+import { type MergeResult, mergeJson } from '../values/three-way-merge.ts';
 import { detectFormat, formatValue, parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
 
@@ -199,7 +199,7 @@ export class OpenKey {
 
   /**
    * Returns the draft with the changes of the current version. Undefined if the values are not
-   * text.
+   * JSON objects.
    */
   get merged(): MergeResult | undefined {
     const draft = this.#draft;
@@ -209,8 +209,7 @@ export class OpenKey {
       (kv) => kv && formatValue(valueIn(kv), draft.form),
     );
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
-    const mergeTexts = draft.form === 'json' ? mergeJson : merge;
-    return mergeTexts(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
+    return mergeJson(base.text, draft.text, theirs.text);
   }
 
   /** Merges the current version's changes into the draft. The user still has to save it. */

@@ -1,145 +1,89 @@
-import { diffArrays } from 'diff';
-
 /**
- * The maximum edit distance, which limits the time a diff takes. A text that differs more counts as
- * one edit.
+ * Merges two edits of a JSON object, field by field. Anything else is a single value: the items of a
+ * list and the lines of a text have no names, so nothing says which of them an edit was meant for.
  */
-const editsMax = 2_000;
+import { isJsonObject, type JsonTree, jsonText, parseStrictJson } from '@lockstep/client/internal';
 
 export interface MergeResult {
+  /** Has the value of `mine` in each conflict. */
   readonly text: string;
-  /** The lines from `theirs` that were dropped because they conflict with `mine`. */
-  readonly lost: readonly string[];
-  /** The number of edits in `theirs` that conflict with `mine`. */
-  readonly collisions: number;
-  /** The number of edits in `theirs` that the result includes. */
+  readonly conflicts: readonly Conflict[];
+  /** The number of changes in `theirs` that the result includes. */
   readonly taken: number;
 }
 
-/** Replaces the lines of the base from `from` up to `to`. */
-interface Edit {
-  readonly from: number;
-  readonly to: number;
-  readonly lines: readonly string[];
+export interface Conflict {
+  /** The names that lead to the field. */
+  readonly path: readonly string[];
+  /** Their value as JSON; undefined if they have removed the field. */
+  readonly theirs: string | undefined;
 }
 
-/** Performs a three-way merge. In a conflict, `mine` wins. */
-export function merge(base: string, mine: string, theirs: string): MergeResult {
-  return mergeLines(base, mine, theirs, collide);
-}
+type Fields = ReadonlyMap<string, JsonTree>;
+/** Undefined stands for a missing field. */
+type Field = JsonTree | undefined;
 
-/** Like {@link merge}, but resolves conflicts over a line's comma or the order of new fields. */
-export function mergeJson(base: string, mine: string, theirs: string): MergeResult {
-  const plain = merge(base, mine, theirs);
-  const bare = (text: string): string => text.replace(/,$/gm, '');
-  const result = mergeLines(
-    bare(base),
-    bare(mine),
-    bare(theirs),
-    (a, b) => collide(a, b) && !addOtherFields(a, b),
-  );
-  const text = withCommas(result.text);
-  const isBetter = result.collisions < plain.collisions && parsed(text) !== undefined;
-  return isBetter ? { ...result, text } : plain;
-}
+/** Returns undefined unless all three texts are JSON objects without duplicate names. */
+export function mergeJson(base: string, mine: string, theirs: string): MergeResult | undefined {
+  const [was, own, other] = [base, mine, theirs].map(parseStrictJson);
+  if (!(isFields(was) && isFields(own) && isFields(other))) return undefined;
+  const conflicts: Conflict[] = [];
+  let taken = 0;
 
-/** Puts a comma after each line that ends a value, unless the next line closes its container. */
-function withCommas(text: string): string {
-  return text.replace(/(?<=[^\s{[:,])(?=\n\s*[^\s}\],])/g, ',');
-}
-
-function parsed(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns whether both edits only insert whole fields, with different names. */
-function addOtherFields(a: Edit, b: Edit): boolean {
-  const [one, other] = [a, b].map(({ from, to, lines }) =>
-    from === to ? parsed(`{${withCommas(lines.join('\n'))}}`) : undefined,
-  );
-  if (!one || !other) return false;
-  return !Object.keys(one).some((name) => Object.hasOwn(other, name));
-}
-
-function mergeLines(
-  base: string,
-  mine: string,
-  theirs: string,
-  conflict: (a: Edit, b: Edit) => boolean,
-): MergeResult {
-  const lines = base.split('\n');
-  const own = editsOf(lines, mine.split('\n'));
-  const other = editsOf(lines, theirs.split('\n'));
-  const others = other.filter((one) => !own.some((edit) => isSame(edit, one)));
-  const lost = others.filter((one) =>
-    own.some((edit) => conflict(edit, one) || addSameSetting(lines, edit, one)),
-  );
-  const edits = [...own, ...others.filter((one) => !lost.includes(one))];
-  let [result, at]: [string[], number] = [[], 0];
-  for (const edit of edits.sort((a, b) => a.from - b.from || a.to - b.to)) {
-    result = result.concat(lines.slice(at, edit.from), edit.lines);
-    at = edit.to;
-  }
-  return {
-    text: result.concat(lines.slice(at)).join('\n'),
-    lost: lost.flatMap((edit) => edit.lines),
-    collisions: lost.length,
-    taken: other.length - lost.length,
-  };
-}
-
-function editsOf(base: string[], changed: string[]): Edit[] {
-  const runs = diffArrays(base, changed, { maxEditLength: editsMax });
-  if (runs === undefined) return [{ from: 0, to: base.length, lines: changed }];
-  const edits: Edit[] = [];
-  let at = 0;
-  for (const { value, added, removed } of runs) {
-    const to = added ? at : at + value.length;
-    if (added || removed) {
-      const last = edits.at(-1)?.to === at ? edits.pop() : undefined;
-      edits.push({ from: last?.from ?? at, to, lines: added ? value : (last?.lines ?? []) });
+  function mergeField(path: readonly string[], was: Field, own: Field, other: Field): Field {
+    if (isFields(was) && isFields(own) && isFields(other))
+      return mergeFields(path, was, own, other);
+    if (isSame(was, other)) return own;
+    if (isSame(was, own) || isSame(own, other)) {
+      taken++;
+      return other;
     }
-    at = to;
+    conflicts.push({ path, theirs: other === undefined ? undefined : jsonText(other) });
+    return own;
   }
-  // Split line-for-line replacements into one edit per line, so that adjacent settings merge
-  // independently.
-  return edits.flatMap((edit) =>
-    edit.lines.length === edit.to - edit.from
-      ? edit.lines.map((line, n) => ({ from: edit.from + n, to: edit.from + n + 1, lines: [line] }))
-      : [edit],
-  );
+
+  function mergeFields(path: readonly string[], was: Fields, own: Fields, other: Fields): Fields {
+    const merged = new Map<string, JsonTree>();
+    const takesOrder = isInOrder(own, was) && !isInOrder(other, was);
+    if (takesOrder) taken++;
+    for (const name of takesOrder ? interleave(other, own) : interleave(own, other)) {
+      const value = mergeField([...path, name], was.get(name), own.get(name), other.get(name));
+      if (value !== undefined) merged.set(name, value);
+    }
+    return merged;
+  }
+
+  const [indent = ''] = /(?<=\n)[ \t]+(?=")/.exec(`${mine}\n${theirs}`) ?? [];
+  const ending = mine.slice(mine.trimEnd().length);
+  return { text: jsonText(mergeFields([], was, own, other), indent) + ending, conflicts, taken };
 }
 
-function isSame(a: Edit, b: Edit): boolean {
-  return a.from === b.from && a.to === b.to && a.lines.join('\n') === b.lines.join('\n');
+function isFields(value: Field): value is Fields {
+  return value !== undefined && isJsonObject(value);
 }
 
-/**
- * Returns whether two edits overlap. Two insertions at the same position count, because their order
- * is unknown.
- */
-function collide(a: Edit, b: Edit): boolean {
-  return (a.from < b.to && b.from < a.to) || (a.from === b.from && a.to === b.to);
+/** Ignores the order of an object's fields, which tools such as `jq -S` change. */
+function isSame(a: Field, b: Field): boolean {
+  if (isFields(a) && isFields(b))
+    return a.size === b.size && [...a].every(([name, value]) => isSame(value, b.get(name)));
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((item, at) => isSame(item, b[at]));
+  return a === b;
 }
 
-/**
- * Returns whether both edits add the same setting, as in `"timeout": 5` or `TIMEOUT=5`. Such edits
- * conflict even if they don't overlap.
- */
-function addSameSetting(base: readonly string[], a: Edit, b: Edit): boolean {
-  const [one = [], other = []] = [a, b].map(({ from, to, lines }) => {
-    const replaced = new Set(namesIn(base.slice(from, to)));
-    return namesIn(lines).filter((name) => !replaced.has(name));
-  });
-  const names = new Set(one);
-  return other.some((name) => names.has(name));
+/** Returns whether the fields that both objects have are in the same order. */
+function isInOrder(a: Fields, b: Fields): boolean {
+  const ofB = [...b.keys()].filter((name) => a.has(name));
+  return [...a.keys()].filter((name) => b.has(name)).every((name, at) => name === ofB[at]);
 }
 
-/** Returns the names of the settings in these lines, each including its indentation. */
-function namesIn(lines: readonly string[]): string[] {
-  return lines.flatMap((line) => /^\s*"?[\w. -]{1,200}"?(?=[:=])/.exec(line)?.[0] ?? []);
+/** Returns the names of `first` in order, with each other name before the one it precedes there. */
+function interleave(first: Fields, second: Fields): string[] {
+  const before = new Map<string, string[]>();
+  const pending: string[] = [];
+  for (const name of second.keys()) {
+    if (first.has(name)) before.set(name, pending.splice(0));
+    else pending.push(name);
+  }
+  return [...[...first.keys()].flatMap((name) => [...(before.get(name) ?? []), name]), ...pending];
 }

@@ -162,12 +162,30 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Merge both changes').click();
     await editor(page).press('Control+Z');
     await suite.client.put('merge/a', limits({ limit51: 5100, limit3: 7, limit9: 900 }));
-    await shows(page.locator('#conflict .lost'), ['"limit3": 7,']);
+    await shows(page.locator('#conflict .lost'), ['limit3: 7']);
     await button(page, 'Merge the rest').click();
     await save(page);
     assert.deepEqual(await suite.values('merge/'), {
       a: limits({ limit3: 300, limit9: 900, limit50: 1, limit51: 5100 }),
     });
+  });
+
+  test('offers no merge of a list that both sides have changed', async (t) => {
+    const list = (...hosts: [string, boolean][]) =>
+      JSON.stringify(
+        hosts.map(([host, enabled]) => ({ enabled, host })),
+        null,
+        2,
+      );
+    await suite.client.put('upstreams/a', list(['web-1', true], ['web-3', true]));
+    const page = await suite.open(t, 'keys/upstreams/a');
+    await type(page, list(['web-1', true], ['web-3', false]));
+    await suite.client.put('upstreams/a', list(['web-1', true], ['web-2', true], ['web-3', true]));
+    await shows(page.locator('#conflict button'), [
+      'Discard my changes',
+      'Keep my changes (saving will overwrite theirs)',
+    ]);
+    assert.equal(await button(page, 'Save').isDisabled(), true);
   });
 
   test('loads the editor only for an edit, and edits without it if it cannot be loaded', async (t) => {
