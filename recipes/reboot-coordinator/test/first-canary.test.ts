@@ -92,17 +92,21 @@ test('a group without a canary is pointed out, but only in a fleet that has one'
   assert.deepEqual(await warned(), []);
 });
 
-test('a default canary delays only a group with several agents', async (t) => {
+test("a default canary delays its own group and a group's only host, but no larger group", async (t) => {
   const scene = await startScene(t, 7);
   const policyOf = (name) => ({ canary: name, canaryForMs: 3_600_000, isDefaultCanary: true });
   const hosts = [
     ...(await scene.group('web', policyOf('web'), 3)),
+    ...(await scene.group('app', policyOf('app'), 2)),
     ...(await scene.group('db', policyOf('db'))),
   ];
   await scene.install('v2', hosts.slice(0, 3), 10 * 60_000);
   await scene.install('v2', hosts.slice(3), 10 * 60_000);
-  const updated = hosts.filter(({ running }) => running === 'v2').map(({ id }) => id.slice(0, -2));
-  assert.deepEqual(updated, ['web', 'db']);
+  const updated = () =>
+    hosts.filter(({ running }) => running === 'v2').map(({ id }) => id.slice(0, -2));
+  assert.deepEqual(updated(), ['web', 'app']);
+  await scene.pass(50 * 60_000);
+  assert.deepEqual(updated(), ['web', 'web', 'web', 'app', 'db']);
 });
 
 test('a default canary that is down holds no other group back', async (t) => {

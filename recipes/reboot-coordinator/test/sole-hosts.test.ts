@@ -167,7 +167,16 @@ for (const [what, { ofDb, ofWeb = own('web'), records, ...fleet }, expected] of 
     { db: waiting(kernel, 5), ofDb: opened(5 * minuteMs) },
     goes,
   ],
-  ['ignores another default canary', { ...both, ofWeb: byDefault('web') }, goes],
+  ['lets another default canary go first', { ...both, ofWeb: byDefault('web') }, webFirst],
+  [
+    'follows once that canary has passed',
+    {
+      db: waiting(packages('libc=2')),
+      web: installed(60, 'libc=2'),
+      ofWeb: byDefault('web'),
+    },
+    goes,
+  ],
 ]) {
   test(`with the default canary, a group's only host ${what}`, () => {
     const groups = { [keys.group('db')]: byDefault('db', ofDb), [keys.group('web')]: ofWeb };
