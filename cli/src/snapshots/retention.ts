@@ -49,30 +49,45 @@ export async function deleteOld(
   return deleted;
 }
 
+interface NewBackup {
+  readonly file?: string;
+  /** Its content, if it has no file. */
+  readonly pieces?: AsyncIterable<Uint8Array>;
+  /** Whether it comes from a member on this host. */
+  readonly isLocal: boolean;
+}
+
 /**
  * Returns the backups that contain writes missing from the current one. A rollback of the store is
  * detectable only for a limited number of elections, so an empty `NAME.keep` file marks the
  * affected backups.
- * @param pieces the content of the current backup, if it has no file.
+ *
+ * Nobody looks after local backups, so they would keep erased secrets forever. There, the writes
+ * that an operator gave up in a restore don't count as lost.
  */
 export async function backupsWithLostWrites(
   directory: string,
-  current: string,
-  pieces?: AsyncIterable<Uint8Array>,
+  current: NewBackup,
 ): Promise<Set<string>> {
-  const { lineageOf, relationOf } = await (await import('@lockstep/server/internal')).loadLineage();
-  const newest = await lineageOf(current, pieces);
-  const found = new Set<string>();
+  const { loadLineage } = await import('@lockstep/server/internal');
+  const { ancestorsAmong, lineageOf, relationOf } = await loadLineage();
+  const newest = await lineageOf(current.file ?? 'the new backup', current.pieces);
+  const lineages = new Map<string, NonNullable<typeof newest>>();
   for (const file of await scheduledBackups(directory)) {
-    const older = await lineageOf(file);
-    if (older === undefined) continue;
+    const lineage = await lineageOf(file);
+    if (lineage !== undefined) lineages.set(file, lineage);
+  }
+  const givenUp = current.isLocal && newest ? ancestorsAmong(newest, [...lineages.values()]) : [];
+  const found = new Set<string>();
+  for (const [file, older] of lineages) {
     const relation = newest === undefined ? 'foreign' : relationOf(newest, older);
     const keepFile = `${file}.keep`;
     // Protect the backup if the store was rolled back. If the disk is full, the next run tries
     // again.
     if (relation === 'setBack') await writeFile(keepFile, '').catch(() => {});
     if (relation === 'continues') await rm(keepFile, { force: true });
-    else if (relation !== 'distant' || existsSync(keepFile)) found.add(file);
+    else if (existsSync(keepFile) || (relation !== 'distant' && !givenUp.includes(older)))
+      found.add(file);
   }
   return found;
 }

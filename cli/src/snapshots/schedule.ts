@@ -114,9 +114,10 @@ async function saveAndPrune(
     );
     return saveVerified(context, directory, options);
   });
+  const isLocal = options.dataDir !== undefined;
   // A backup on a member's own host is lost with it, so it must not silence the alert.
-  if (options.dataDir === undefined) await confirmSaved(context, saved);
-  const unique = await backupsWithLostWrites(directory, saved.file);
+  if (!isLocal) await confirmSaved(context, saved);
+  const unique = await backupsWithLostWrites(directory, { file: saved.file, isLocal });
   deleted.push(...(await deleteOld(directory, keep, saved.file, unique, note)));
   return { saved, deleted };
 }
@@ -130,14 +131,14 @@ async function backupsAheadOfStore(
   if (options.dataDir !== undefined) {
     const { requestLocalBackup } = await import('@lockstep/server/internal/backup');
     const { pieces } = await requestLocalBackup(options.dataDir, options.signal);
-    return backupsWithLostWrites(directory, 'the new backup', pieces);
+    return backupsWithLostWrites(directory, { pieces, isLocal: true });
   }
   return withClient(context, async (client) => {
     const pieces = await new Maintenance(client).snapshot(undefined, {
       ...options,
       confirms: true,
     });
-    return backupsWithLostWrites(directory, 'the new backup', pieces);
+    return backupsWithLostWrites(directory, { pieces, isLocal: false });
   });
 }
 

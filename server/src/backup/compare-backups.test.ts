@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { newHistory, withTerm } from '../core/cluster/store-lineage.ts';
-import { type Lineage, relationOf } from './compare-backups.ts';
+import { newHistory, restoredHistory, withTerm } from '../core/cluster/store-lineage.ts';
+import { ancestorsAmong, type Lineage, relationOf } from './compare-backups.ts';
 
 const history = withTerm({ ...newHistory, id: 'h' }, 1, 2);
 const older: Lineage = { clusterId: '1', revision: 10, history };
@@ -24,4 +24,13 @@ test('a leader that began before the end of the older backup shows lost writes',
   for (const elections of [1, 100])
     assert.equal(relationOf(after(elections, 10), older), 'setBack');
   assert.equal(relationOf({ ...older, history: { ...history, id: 'other' } }, older), 'foreign');
+});
+
+test('a backup is an ancestor only if the store is known to be restored from its store', () => {
+  const restored = { clusterId: '2', revision: 99, history: restoredHistory('1', history) };
+  const emptied = { ...older, history: { ...history, id: 'empty' } };
+  const stranger = { ...older, clusterId: '3' };
+  assert.deepEqual(ancestorsAmong(restored, [older, stranger]), [older]);
+  assert.deepEqual(ancestorsAmong(restored, [older, emptied]), []);
+  assert.deepEqual(ancestorsAmong(emptied, [older]), []);
 });

@@ -70,3 +70,16 @@ export function relationOf(newer: Lineage, older: Lineage): Relation {
   const beginsAfter = later.every(({ revision }) => revision > older.revision);
   return later.length === epochsMax && beginsAfter ? 'distant' : 'setBack';
 }
+
+/**
+ * Returns the backups of the stores that the newer one was restored from. A member that loses its
+ * data founds an empty store with the same cluster ID, so if the backups show several stores with
+ * one ID, the restore may have come from the empty one, and none of them is returned.
+ */
+export function ancestorsAmong(newer: Lineage, backups: readonly Lineage[]): Lineage[] {
+  return newer.history.formerClusterIds.flatMap((clusterId) => {
+    const found = backups.filter((one) => one.clusterId === clusterId);
+    const stores = new Set(found.map(({ history }) => history.id));
+    return stores.size > 1 ? [] : found;
+  });
+}

@@ -1,6 +1,14 @@
 /** The command of lockstep-backup.service, against a real member. */
 import assert from 'node:assert/strict';
-import { copyFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -69,6 +77,27 @@ test('the last five are kept, and all of them if the member is down', async (t) 
   const { code, stderr } = await backup();
   assert.deepEqual([code, files().length], [1, 5]);
   assert.match(stderr, /cannot get a backup from the member on .*check that it is running/);
+});
+
+test('backups from before a restore rotate, but not those from before a data loss', async (t) => {
+  const { cluster, directory, files, backup, dataDir } = await start(t, 1);
+  const dated = (day) => join(directory, `lockstep-2026-01-0${day}T00-00-00Z.snap`);
+  const good = join(temporaryDirectory(), 'good.snap');
+  await backup();
+  renameSync(files()[0], good);
+  const deletedAfter = async (replaceData) => {
+    await cluster.kill();
+    for (const path of [dataDir, ...files()]) rmSync(path, { recursive: true });
+    for (const day of [1, 2, 3, 4, 5]) copyFileSync(good, dated(day));
+    await replaceData();
+    await cluster.start();
+    const { code, stderr } = await backup();
+    assert.equal(code, 0, stderr);
+    return [1, 2, 3, 4, 5].filter((day) => !files().includes(dated(day)));
+  };
+  assert.deepEqual(await deletedAfter(async () => {}), []);
+  const restore = () => lockstep(['snapshot', 'restore', good, '--data-dir', dataDir, '--name', 'a']);
+  assert.deepEqual(await deletedAfter(restore), [1]);
 });
 
 test('a missing configuration file is an error, not the default member', async () => {
