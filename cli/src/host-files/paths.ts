@@ -23,6 +23,7 @@ export function pathsBelow(root: string) {
     agent: at('reboot-agent.env'),
     agentCa: at('reboot-agent-ca.pem'),
     data: join(root, 'var/lib/lockstep'),
+    backups: join(root, localBackupDirectory),
     membership: join(root, 'var/lib/lockstep-member/membership'),
     agentState: join(root, 'var/lib/lockstep-reboot-agent'),
   };

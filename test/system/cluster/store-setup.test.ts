@@ -223,6 +223,7 @@ describe('store setup', { concurrency: 2 }, () => {
 
   test('only init brings back a single member without data, also after an unused invitation', async (t) => {
     const [a, b] = [await firstHost(t), await newHost(t)];
+    assert.equal(a.backupsStarted, 1);
     await a.invite(b.address);
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });

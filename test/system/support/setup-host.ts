@@ -28,6 +28,7 @@ export class SetupHost implements Machine {
   isRoot = true;
   readonly services = new Map<string, Program>();
   readonly enabled = new Set<string>();
+  backupsStarted = 0;
   /** Further environment variables of the member's service. */
   readonly memberVariables: Record<string, string> = {};
   /** Options that keep the agent away from the machine of the test. */
@@ -144,6 +145,7 @@ export class SetupHost implements Machine {
   async #start(unit: string): Promise<void> {
     const { agent, agentState, member, dropIn } = this.paths;
     if (unit.endsWith('.timer')) return;
+    if (unit === 'lockstep-backup.service') return void this.backupsStarted++;
     if (unit !== agentUnit) {
       const text = existsSync(dropIn) ? readFileSync(dropIn, 'utf8') : '';
       const variables = {

@@ -96,6 +96,7 @@ export const localBackups: Scenario = {
       await first.run(`lockstep member init; ${asRoot} put color blue`),
       /^enabled lockstep-backup.timer/,
     );
+    assert.match(await first.run(`ls ${backups}`), /^lockstep-.*\.snap$/m);
     await addMembers(first, others);
     for (const guest of guests) {
       const listing = await guest.run(`systemctl is-active --quiet lockstep-backup.timer
