@@ -6,6 +6,7 @@ import { hasSetupMarker } from '../host-files/env-file.ts';
 import { pathsBelow } from '../host-files/paths.ts';
 import { readIfAny } from '../setup/host-changes.ts';
 import { recordMembership } from '../setup/membership-record.ts';
+import { newestLocalBackup, restoreHint } from '../setup/recovery-advice.ts';
 
 /**
  * Returns the safeguards for a host whose configuration file `init` or `join` wrote, or undefined
@@ -21,11 +22,11 @@ export async function managedHostOf(
   if (paths.member !== resolve(configFile) || !hasSetupMarker(await readIfAny(paths.member)))
     return undefined;
   return {
-    whyNoBootstrap:
+    whyNoBootstrap: async () =>
       'this member has no data, and only "lockstep member init" creates a cluster on this host. ' +
       'If the data disk is not mounted, mount it. To rejoin the other members, run ' +
       '"lockstep member invite ADDRESS | lockstep member join -". If this was the only member, ' +
-      'run "lockstep member init --restore BACKUP", or rerun init to start with an empty store',
+      `run ${restoreHint(await newestLocalBackup(paths))}. Only if you have no backup, rerun init to start with an empty store`,
     recordMembership(hasPeers) {
       try {
         recordMembership(paths, hasPeers);

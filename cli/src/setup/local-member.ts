@@ -30,7 +30,7 @@ import {
 import { addressIn, hasCustomSettings, listenAddressIn } from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import { type Move, planMovedFiles } from './move-member.ts';
-import { lostClusterHint, recoverySteps } from './recovery-advice.ts';
+import { lostClusterHint, newestLocalBackup, recoverySteps } from './recovery-advice.ts';
 import type { StoreAccess } from './store-access.ts';
 import { isActive, type Machine, memberUnit } from './systemd-host.ts';
 
@@ -49,6 +49,8 @@ export interface LocalMember {
   /** The reissued certificate to write, if --tls-san adds names to an existing member. */
   readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
+  /** The newest local backup of an existing member that has lost its data. */
+  readonly unusedBackup?: string | undefined;
   /** Set if an existing member changes its address. */
   readonly move?: Move;
   /** The backup that a new member starts from, and the logins that must work in it. */
@@ -78,12 +80,13 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoinHint}\n  ${lostClusterHint}\n  ${startOverHint(paths, dataDir)}`,
+        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoinHint}\n  ${await lostClusterHint(paths)}\n  ${startOverHint(paths, dataDir)}`,
       );
     }
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
     if (!hasData) await checkNeverHadPeers(paths, settings);
-    return planExistingMember(paths, { access, hasData }, given, names);
+    const member = await planExistingMember(paths, { access, hasData }, given, names);
+    return hasData ? member : { ...member, unusedBackup: await newestLocalBackup(paths) };
   }
   if (markerIn(settings) === 'member join')
     throw new Error(
@@ -159,7 +162,7 @@ async function checkNeverHadPeers(paths: Paths, settings: string | undefined): P
   const lines = [
     `this member has no data and its cluster ${past === 'multiple' ? 'has had' : 'may have'} other members, so nothing was changed: a new, empty cluster could cause split brain`,
     rejoinHint,
-    lostClusterHint,
+    await lostClusterHint(paths),
     past === 'multiple'
       ? startOverHint(paths, await dataDirOf(paths))
       : `if it never had other members, write "single" to ${paths.membership} and rerun init`,

@@ -1,8 +1,28 @@
 /** Advice that leads an operator to the most complete copy of a cluster's data. */
 import type { Paths } from '../host-files/paths.ts';
+import { scheduledBackups } from '../snapshots/retention.ts';
 
-export const lostClusterHint =
-  'if a majority is lost but a member still has its data, see "lockstep member recover --help"; if none has, run "lockstep member init --restore BACKUP"';
+/** Returns undefined if this host has no local backup, or if they can't be listed. */
+export async function newestLocalBackup({ backups }: Paths): Promise<string | undefined> {
+  return (await scheduledBackups(backups).catch(() => [])).at(-1);
+}
+
+export function restoreHint(backup: string | undefined): string {
+  const command = `"lockstep member init --restore ${backup ?? 'BACKUP'}"`;
+  return backup === undefined ? command : `${command} (the newest backup on this host)`;
+}
+
+export async function lostClusterHint(paths: Paths): Promise<string> {
+  return `if a majority is lost but a member still has its data, see "lockstep member recover --help"; if none has, run ${restoreHint(await newestLocalBackup(paths))}`;
+}
+
+/** For a member that has started over with an empty store, although it had this backup. */
+export function unusedBackupWarnings({ member }: Paths, backup: string | undefined): string[] {
+  if (backup === undefined) return [];
+  return [
+    `this member had lost its data, so the store is now empty. To restore the newest backup on this host, run:\n  systemctl stop lockstep && lockstep snapshot restore ${backup} --config ${member} && systemctl start lockstep`,
+  ];
+}
 
 /** Returns the steps for a cluster whose members can no longer reach each other. */
 export function recoverySteps({ ca, caKey, admin }: Paths, dataDir: string): string[] {

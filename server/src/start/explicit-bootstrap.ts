@@ -5,8 +5,8 @@ import type { MemberRecord } from '../core/cluster/member-table.ts';
  * creates one.
  */
 export interface ManagedHost {
-  /** The error message for a member that has no data and was not added by a running cluster. */
-  readonly whyNoBootstrap: string;
+  /** Returns the error message for a member that has no data and that no running cluster added. */
+  readonly whyNoBootstrap: () => Promise<string>;
   /** Called at startup and after each membership change. */
   recordMembership(hasPeers: boolean): void;
 }

@@ -45,7 +45,7 @@ export interface ProbeContext extends ProbeIo {
   /** Returns the address with the port that was bound. */
   readonly bound: (address: string) => string;
   /** Set if a member without a data directory must not create a cluster. */
-  readonly whyNoBootstrap?: string | undefined;
+  readonly whyNoBootstrap?: (() => Promise<string>) | undefined;
 }
 
 /**
@@ -64,7 +64,7 @@ export async function probePeers(
   const ownId = recovered?.identity.memberId ?? foundingId;
   const starter = {
     ...startingMemberOf(config, host.bound(config.peerAdvertise), recovered),
-    whyNoBootstrap: recovered === undefined ? host.whyNoBootstrap : undefined,
+    whyNoBootstrap: recovered === undefined ? await host.whyNoBootstrap?.() : undefined,
     // A replacement has its own ID, and may start with the settings of the founder that it replaces.
     whyNoNewCluster: ownId === foundingId ? whyNoNewCluster(config) : undefined,
   };

@@ -227,8 +227,19 @@ describe('store setup', { concurrency: 2 }, () => {
     await a.invite(b.address);
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });
-    assert.match(await a.failedRestart(), /rerun init to start with an empty store/);
-    assert.match(String((await a.memberInit(a.address)).text), /1 voter/);
+    write(a.paths.backups, {
+      'lockstep-2026-01-01T00-00-00Z.snap': '',
+      'lockstep-2026-01-02T00-00-00Z.snap': '',
+    });
+    assert.match(
+      await a.failedRestart(),
+      /--restore \S+2026-01-02\S+\.snap.*rerun init to start with an empty store/,
+    );
+    await assertRefused(a, () => a.init({}), /lost its data.*--restore \S+2026-01-02/);
+    const { text, warnings } = await a.memberInit(a.address);
+    assert.match(String(text), /1 voter/);
+    assert.match(String(warnings), /now empty.*snapshot restore \S+2026-01-02/s);
+    assert.equal(a.backupsStarted, 1, 'the empty store must not become the newest backup');
 
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });

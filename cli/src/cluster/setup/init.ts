@@ -7,6 +7,7 @@ import { agentSteps, clientSteps } from '../../reboots/setup/reconnect-steps.ts'
 import { HostChanges } from '../../setup/host-changes.ts';
 import { withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, type MemberOptions, planMember } from '../../setup/local-member.ts';
+import { unusedBackupWarnings } from '../../setup/recovery-advice.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
@@ -50,7 +51,7 @@ export async function init(
       `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and they let clients keep their settings after a restore.`,
       ...reconnectSteps,
     ],
-    warnings: [...planWarnings, ...warnings],
+    warnings: [...unusedBackupWarnings(paths, member.unusedBackup), ...planWarnings, ...warnings],
   });
 }
 

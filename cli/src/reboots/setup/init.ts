@@ -25,6 +25,7 @@ import { adminFile } from '../../setup/admin-credentials.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
 import { type LinesAnswer, withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, planMember } from '../../setup/local-member.ts';
+import { restoreHint, unusedBackupWarnings } from '../../setup/recovery-advice.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
@@ -265,8 +266,13 @@ async function checkWebhook(plan: InitPlan, found: StoreState): Promise<void> {
   const { options, earlier, past } = plan;
   const isNewFleet = past === undefined || hasLostFleet(plan, found);
   if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
+    const missing =
+      'missing --notify URL: without a webhook, nobody is alerted when a rollout halts; to continue without one, use --no-notify';
+    const backup = plan.member?.unusedBackup;
     throw new UsageError(
-      'missing --notify URL: without a webhook, nobody is alerted when a rollout halts; to continue without one, use --no-notify',
+      backup === undefined
+        ? missing
+        : `the store has lost its data; to restore it, run ${restoreHint(backup)}\n  to start over with an empty store instead, add the ${missing}`,
     );
   }
   const url = newWebhook(plan, found);
@@ -387,6 +393,7 @@ function answerOf(
     ],
     warnings: [
       ...statsWarnings,
+      ...unusedBackupWarnings(plan.machine.paths, plan.member?.unusedBackup),
       ...(hasLostFleet(plan, found)
         ? [
             `the fleet is paused because ${lostFleetReason}; set them again, then run "lockstep reboot resume --all"`,

@@ -102,11 +102,16 @@ export const localBackups: Scenario = {
       const listing = await guest.run(`systemctl is-active --quiet lockstep-backup.timer
         for run in 1 2 3 4 5 6; do systemctl reset-failed; systemctl start lockstep-backup; sleep 1; done
         stat --format '%U %a' ${backups} ${backups}/*`);
-      assert.equal(listing, `root 700${'\nroot 600'.repeat(5)}`);
+      assert.equal(listing, `root 750${'\nroot 600'.repeat(5)}`);
     }
 
     for (const guest of guests)
       await guest.run('systemctl stop lockstep; rm -r /var/lib/lockstep/*');
+    assert.match(
+      await first.run(`systemctl start lockstep 2>/dev/null || systemctl stop lockstep
+        journalctl --sync; journalctl --unit lockstep --lines 20 --output cat`),
+      /--restore \/var\/backups\/lockstep\/lockstep-/,
+    );
     await first.run(`lockstep snapshot restore $(ls ${backups}/* | tail -1) --config /etc/lockstep/member.yaml
       systemctl start lockstep`);
     await addMembers(first, others);
