@@ -1,8 +1,8 @@
 // Builds the Debian package from the single executable: `npm run build:deb`.
-import { execFileSync } from 'node:child_process';
 import { chmod, copyFile, mkdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buildPackage, runTool, tools } from './build-package.js';
+import { libatomicOf } from './libatomic.js';
 import { root } from './libraries.js';
 import { writeTree } from './linux-files.js';
 
@@ -26,7 +26,7 @@ async function buildDeb(folder, { executable, output, repository, version, descr
     Maintainer: 'Lockstep maintainers',
     'Installed-Size': Math.ceil(size / 1024),
     // The libraries that Node needs, and useradd.
-    Depends: `libc6 (>= 2.28), libstdc++6, ${needsLibatomic(executable) ? 'libatomic1, ' : ''}passwd`,
+    Depends: `libc6 (>= 2.28), libstdc++6, ${libatomicOf(executable) ? 'libatomic1, ' : ''}passwd`,
     Section: 'admin',
     Priority: 'optional',
     Homepage: repository,
@@ -48,9 +48,4 @@ async function buildDeb(folder, { executable, output, repository, version, descr
   const options = ['--root-owner-group', '-Zzstd', '-z10', '--build', tree, file];
   runTool('dpkg-deb', options);
   return file;
-}
-
-/** Node 25 and later need this library, which a plain Debian lacks. */
-function needsLibatomic(executable) {
-  return execFileSync('ldd', [executable], { encoding: 'utf8' }).includes('libatomic.so');
 }

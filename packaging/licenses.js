@@ -4,6 +4,8 @@ import { readdir, readFile, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { thirdParties } from './third-parties.js';
 
+export const licenseSeparator = `\n${'-'.repeat(80)}\n\n`;
+
 /** @param node the path of a Node that is contained too. */
 export async function licenses(node) {
   const parts = node === undefined ? [] : [`Node.js\n\n${await licenseOfNode(node)}`];
@@ -13,7 +15,7 @@ export async function licenses(node) {
     const text = file === undefined ? manifest.license : await readFile(join(folder, file), 'utf8');
     parts.push(`${manifest.name} ${manifest.version}\n\n${text}`);
   }
-  return parts.map((part) => `${part.trim()}\n`).join(`\n${'-'.repeat(80)}\n\n`);
+  return parts.map((part) => `${part.trim()}\n`).join(licenseSeparator);
 }
 
 /** Official archives and images have the text beside `bin`, Debian packages in /usr/share/doc. */

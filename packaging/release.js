@@ -12,6 +12,7 @@ import {
   versionOfContainedNode,
   whyUnmaintained,
 } from './contained-node.js';
+import { patchelf } from './libatomic.js';
 import { manifestIn, root } from './libraries.js';
 import { currentCommit, hasUncommittedChanges, repositoryUrl } from './repository.js';
 
@@ -80,6 +81,7 @@ function kindsWithout(omitted) {
   for (const kind of kinds) {
     requireTool(...tools[kind], `, or skip the package: npm run release -- --without ${kind}`);
   }
+  requireTool(...patchelf);
   return ['archive', 'image', ...kinds];
 }
 

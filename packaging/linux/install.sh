@@ -7,7 +7,7 @@ umask 022
 usage() {
   cat <<'END'
 usage: ./install.sh                 install the CLI and the systemd services (requires root)
-       ./install.sh --prefix DIR    install only the CLI, in DIR/bin
+       ./install.sh --prefix DIR    install only the CLI, in DIR/bin and DIR/lib
 
 The CLI goes into /usr/local/bin. If that is part of a read-only image, it goes into /opt/bin (Flatcar)
 or /var/usrlocal/bin (bootc).
@@ -23,12 +23,6 @@ case "$#:${1:-}" in
 esac
 cd "$(dirname "$0")"
 
-# Check dependencies before replacing anything.
-if ldd ./lockstep 2>/dev/null | grep -q 'libatomic.*not found'; then
-  echo 'Lockstep requires libatomic. Run "apt install libatomic1" on Debian or Ubuntu, or "dnf install libatomic" on Fedora.' >&2
-  exit 1
-fi
-
 # Replaces a file atomically, which is safe even while it is in use.
 put() {
   mkdir -p "$(dirname "$3")"
@@ -41,6 +35,13 @@ put() {
 # Never overwrites an existing configuration file.
 put_settings() {
   if [ -e "$3" ]; then echo "kept $3"; else put "$@"; fi
+}
+
+# The library goes first, because a service may start the new executable at any moment.
+put_program() {
+  library=lib/lockstep/libatomic.so.1
+  if [ -e "$library" ]; then put 644 "$library" "$1/$library"; fi
+  put 755 bin/lockstep "$1/bin/lockstep"
 }
 
 put_documents() {
@@ -76,7 +77,7 @@ put_service() {
 }
 
 if [ -n "$prefix" ]; then
-  put 755 lockstep "$prefix/bin/lockstep"
+  put_program "$prefix"
   put_documents "$prefix/share/doc/lockstep"
   echo
   case ":$PATH:" in
@@ -91,7 +92,7 @@ if [ "$(id -u)" -ne 0 ]; then
   exit 1
 fi
 prefix=$(system_prefix)
-put 755 lockstep "$prefix/bin/lockstep"
+put_program "$prefix"
 put_documents "$prefix/share/doc/lockstep"
 put_settings 644 member.yaml /etc/lockstep/member.yaml
 put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
@@ -114,7 +115,7 @@ if [ "$prefix" != /usr/local ]; then
   echo "case :\$PATH: in *:$prefix/bin:*) ;; *) PATH=\$PATH:$prefix/bin ;; esac" |
     put 644 - /etc/profile.d/lockstep.sh
   # Under SELinux, systemd runs only programs that are labeled as such.
-  if command -v restorecon >/dev/null; then restorecon -R "$prefix/bin" || true; fi
+  if command -v restorecon >/dev/null; then restorecon -R "$prefix/bin" "$prefix/lib/lockstep" || true; fi
 fi
 if ! getent passwd lockstep >/dev/null; then
   useradd --system --user-group --home-dir /var/lib/lockstep --no-create-home --shell /usr/sbin/nologin lockstep

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import {
   chmodSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -26,6 +27,7 @@ const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const analyze = '/usr/bin/systemd-analyze';
 const noAnalyze = existsSync(analyze) ? false : `there is no ${analyze}; install systemd`;
 const noDebian = existsSync('/usr/bin/dpkg-deb') ? false : 'there is no dpkg-deb; install dpkg';
+const noChroot = process.getuid?.() === 0 ? false : 'changing the root directory requires root';
 
 const work = temporaryDirectory();
 const executable = join(work, 'lockstep');
@@ -220,6 +222,7 @@ exit 1
     await run('tar', ['-C', work, '-xzf', archive]);
     assert.deepEqual(readdirSync(join(work, name)).sort(), [
       'LICENSE',
+      'bin',
       'install.sh',
       'kubernetes-check.sh',
       'kubernetes-drain.sh',
@@ -245,6 +248,32 @@ exit 1
       assert.equal((await run(command, ['--version'])).stdout, `${version}\n`);
       assert.ok(existsSync(join(work, 'prefix/share/doc/lockstep/docs/getting-started.md')));
     }
+  });
+
+  test('the archive runs on a system without libatomic', { skip: noChroot }, async () => {
+    const system = temporaryDirectory();
+    const archive = await build('archive.js', '--executable', executable, '--output', system);
+    const unpacked = join(system, 'unpacked');
+    mkdirSync(unpacked);
+    await run('tar', ['-C', unpacked, '--strip-components=1', '-xzf', archive]);
+    await run(join(unpacked, 'install.sh'), ['--prefix', join(system, 'opt')]);
+    const { stdout: libraries } = await run('ldd', [executable]);
+    for (const path of libraries.match(/\/\S+/g) ?? [])
+      if (!path.includes('libatomic')) cpSync(path, join(system, path), { dereference: true });
+    cpSync(executable, join(system, 'plain'));
+    // The loader learns from /proc where the executable is.
+    mkdirSync(join(system, 'proc'));
+    const inSystem = ['--pid', '--fork', `--root=${system}`, '--mount-proc'];
+    const versionOf = async (command: string) =>
+      (await run('unshare', [...inSystem, command, '--version'])).stdout;
+    await assert.rejects(versionOf('/plain'), /libatomic\.so\.1: cannot open/);
+    for (const command of ['/unpacked/lockstep', '/opt/bin/lockstep'])
+      assert.equal(await versionOf(command), `${version}\n`);
+    assert.match(
+      readFileSync(join(system, 'opt/share/doc/lockstep/licenses'), 'utf8'),
+      /^libatomic\n.*^GCC RUNTIME LIBRARY EXCEPTION.*GNU GENERAL PUBLIC LICENSE/ms,
+    );
+    await assertCliComplete(join(system, 'opt/bin/lockstep'));
   });
 
   test('the files for the images contain all that the Dockerfiles copy', async () => {
