@@ -191,6 +191,7 @@ describe('fleet setup', { concurrency: 3 }, () => {
       [withOptions('--serves', 'http://192.0.2.1/'), /which is not this host/],
       [withOptions(...serves, '--agent-check', `${web.port}`), /EADDRINUSE.*--agent-check/],
       [withOptions('--group', 'wbe'), /unknown group "wbe"; declared groups are web/],
+      [withOptions('--drain', 'true'), /without --undrain.*add --undrain COMMAND/],
       [withOptions('--zoen', 'a'), /unknown option '--zoen'/],
       [
         withOptions('--state-dir', host.path('boot-id/a')),
@@ -206,6 +207,10 @@ describe('fleet setup', { concurrency: 3 }, () => {
     await assertRefused(host, withOptions(), /contains settings that were not written by join/);
     rmSync(host.paths.agent);
     await withOptions()();
+    const joined = readFileSync(host.paths.agent, 'utf8');
+    writeFileSync(host.paths.agent, joined.replace('--group', '--drain true --group'));
+    await host.run('systemctl', 'restart', agentUnit);
+    assert.match(String((await host.join(token)).warnings), /without --undrain/);
     const clone = new SetupHost(t, 'web-2');
     await assertRefused(
       clone,

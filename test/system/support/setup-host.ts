@@ -162,7 +162,8 @@ export class SetupHost implements Machine {
       variables,
     });
     this.services.set(unit, started);
-    await started.said(/started on|lockstep: /);
+    // The agent may print a warning before it starts.
+    await started.said(/started on|lockstep: (?!--drain is set)/);
     if (!started.stdout.includes('started on')) {
       await started.ended();
       throw new Error('the job has failed');

@@ -26,6 +26,7 @@ import {
   type Context,
   isUnanswered,
   printableText,
+  UsageError,
   warn,
   withClient,
 } from '../../framework/index.ts';
@@ -100,6 +101,9 @@ export async function join(
   ];
   const planned = await planAgentFiles(given, machine.paths, { token, words });
   const settings = await agentSettings(planned.options);
+  // A host that keeps its options must be able to rejoin, for example after a restore.
+  const [mistake] = words.length === 0 ? [] : optionWarnings(planned.options);
+  if (mistake !== undefined) throw new UsageError(mistake);
   const context = contextOf(given, token);
   const wasActive = await isActive(machine, agentUnit);
   await checkService(settings, { triesPort: !wasActive });
