@@ -4,8 +4,9 @@ import { FakeRoot } from '../../test/support/fake-root.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import { activeMounts, checkMounts } from './systemd-mounts-check.ts';
 
-function hostWith(t, mounts) {
+function hostWith(t, mounts, fstab = '') {
   const root = new FakeRoot(t);
+  root.write('etc/fstab', fstab);
   const blocks = Object.entries(mounts).map(([name, unit]) =>
     Object.entries({
       Id: `${name}.mount`,
@@ -61,6 +62,21 @@ test('a missing mount fails the check, unless it is no longer meant to be mounte
   });
   const { why } = await check(missing);
   assert.match(why, /^file systems are no longer mounted: \/data \(inactive\); mount them/);
+});
+
+test('a volume that was taken out of fstab is not missing, even before a daemon-reload', async (t) => {
+  const data = { ...nofail, ActiveState: 'inactive', SourcePath: '/etc/fstab' };
+  for (const [line, NeedDaemonReload, isHealthy] of [
+    ['', 'yes', true],
+    ['#/dev/data /data ext4 nofail', 'yes', true],
+    ['/dev/data /data ext4 nofail,noauto', 'yes', true],
+    ['/dev/data\t/data/ ext4 nofail', 'yes', false],
+    ['/dev/data /link-to-data ext4 nofail', 'no', false],
+  ]) {
+    const fstab = `/dev/root / ext4 defaults\n${line}\n`;
+    const host = hostWith(t, { data: { ...data, NeedDaemonReload } }, fstab);
+    assert.equal((await checkMounts(['data.mount'], host)).isHealthy, isHealthy, line);
+  }
 });
 
 test('mounts are stored apart from the services, where 1.8 would fail them', () => {

@@ -2,10 +2,12 @@
  * The built-in check of local file systems: those that were mounted before an update must be mounted
  * after it. It asks systemd and never touches a mount point, which could hang or trigger a mount.
  */
+import { resolve } from 'node:path';
 import type { CheckOutcome } from '../agent/check-outcome.ts';
 import type { Services } from '../agent/host.ts';
 import { isMountUnit } from '../policy/records/stored-host.ts';
 import { namesText } from '../system/format-text.ts';
+import { textOf } from '../system/host-files.ts';
 import { querySystemd, type SystemContext, showUnits, type Unit } from '../system/systemd.ts';
 
 const properties = [
@@ -20,7 +22,10 @@ const properties = [
   'RequiredBy',
   'TriggeredBy',
   'After',
+  'SourcePath',
+  'NeedDaemonReload',
 ];
+const fstabPath = '/etc/fstab';
 const bootTargets = ['local-fs.target', 'multi-user.target'];
 
 /** Returns the units of the fixed, local file systems that are mounted now and at every boot. */
@@ -40,9 +45,10 @@ export async function checkMounts(
   const units = await showUnits(names, properties, context);
   if ('fault' in units)
     return { isHealthy: false, why: `cannot determine what is mounted: ${units.fault}` };
+  const fstab = await textOf(context.root, fstabPath);
   // An operator may have removed a mount from /etc/fstab, masked it, or made it `noauto`.
   const missing = units.value.filter(
-    (one) => mountsAtBoot(one) && !isMounted(one) && !isSkipped(one),
+    (one) => mountsAtBoot(one) && !isMounted(one) && !isSkipped(one) && !isRetired(one, fstab),
   );
   if (missing.length === 0) return { isHealthy: true };
   const paths = namesText(missing.map(({ Where, ActiveState }) => `${Where} (${ActiveState})`));
@@ -75,6 +81,16 @@ function mountsAtBoot({
 /** The result is also `no` if a missing device kept systemd from checking the conditions. */
 function isSkipped({ ConditionResult, ConditionTimestampMonotonic: checkedAt }: Unit): boolean {
   return ConditionResult === 'no' && Number(checkedAt) > 0;
+}
+
+/** systemd keeps the unit of a line that was removed from fstab until its next reload. */
+function isRetired({ Where, SourcePath, NeedDaemonReload }: Unit, fstab: string): boolean {
+  if (SourcePath !== fstabPath || NeedDaemonReload !== 'yes' || fstab === '') return false;
+  return !fstab.split('\n').some((line) => {
+    const [device = '', path = '', , options = ''] = line.trim().split(/\s+/);
+    const where = resolve('/', path.replaceAll('\\040', ' '));
+    return !device.startsWith('#') && where === Where && !options.split(',').includes('noauto');
+  });
 }
 
 function isMounted({ ActiveState }: Unit): boolean {
