@@ -6,7 +6,7 @@ import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 
 const reason =
-  'the store was restored or replaced, so recent slots and pauses may be lost; check which hosts are down and reapply any pauses and reboot requests';
+  'the store was restored or replaced, so recent slots, pauses, policy changes and blocked versions may be lost; check which hosts are down and reapply any policies, blocks, pauses and reboot requests';
 
 /**
  * Pauses the fleet if the store has been restored or replaced. The records may then be missing the
