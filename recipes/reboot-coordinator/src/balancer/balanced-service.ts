@@ -7,10 +7,11 @@ import { type CheckContext, runCheck } from '../checks/health-checks.ts';
 import { awaitRequests, type RequestWatch, whyInUse } from './await-open-requests.ts';
 import { type Balancer, type OpenRequest, type PollClock, realTime } from './balancer.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
-import { AgentCheck } from './haproxy-agent-check.ts';
+import { AgentCheck, agentCheckPort } from './haproxy-agent-check.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
 import { InferredHaproxy, type PersistentFlags } from './inferred-haproxy.ts';
 import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './local-balancer.ts';
+import { OptionalAgentCheck } from './optional-agent-check.ts';
 import { Reachability, type ReachabilityOptions } from './service-reachability.ts';
 import { hostOfPage, readPage } from './stats-page.ts';
 import {
@@ -67,6 +68,7 @@ const done: HookResult = { isDone: true };
 
 export class BalancedService {
   readonly agentCheck: AgentCheck | undefined;
+  readonly optionalAgentCheck: OptionalAgentCheck | undefined;
   readonly healthPort: HealthPort | undefined;
   readonly #options: ServiceOptions;
   readonly #dependencies: Dependencies;
@@ -87,6 +89,7 @@ export class BalancedService {
     this.agentCheck =
       agentCheck && new AgentCheck({ ...agentCheck, isDrained, onBalancer, now: time.now });
     this.#inferred = this.#newInferred(time);
+    this.optionalAgentCheck = this.#newOptionalAgentCheck(time);
     const probed = (): Iterable<string> => this.healthPort?.probedAddresses ?? [];
     this.#reachability =
       healthPort &&
@@ -116,6 +119,14 @@ export class BalancedService {
       time,
       connections: () => this.#connections(),
     });
+  }
+
+  #newOptionalAgentCheck(time: PollClock): OptionalAgentCheck | undefined {
+    const { agentCheck, healthPort, served, isDrained, notes } = this.#options;
+    if (served === undefined || (agentCheck ?? healthPort) !== undefined) return undefined;
+    const ports = { agentPort: agentCheckPort, port: served.port };
+    const connections = (): Promise<Connection[]> => this.#connections();
+    return new OptionalAgentCheck({ ...ports, isDrained, notes, time, connections });
   }
 
   #onBalancer(address: string): void {
@@ -248,6 +259,19 @@ export class BalancedService {
     return [...(this.agentCheck?.balancers ?? []), ...(this.healthPort?.probeSources ?? [])];
   }
 
+  /**
+   * Drains the host ahead of its drain command, if HAProxy uses the optional agent check. Traffic
+   * that remains is no failure, because the command may divert it. Call {@link drain} afterwards.
+   */
+  async drainBeforeCommand(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
+    const check = this.optionalAgentCheck;
+    if (check?.isProbed !== true || this.#state.kind === 'drained') return done;
+    this.#enter({ kind: 'draining' });
+    await check.awaitDrain(signal, onWait);
+    await this.#awaitRequests(signal, onWait).catch(() => {});
+    return signal.aborted ? { isDone: false, why: 'aborted' } : done;
+  }
+
   /** Tells the balancers to send no requests, and waits for the open ones. */
   async drain(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
     const was = this.#state;
@@ -284,6 +308,7 @@ export class BalancedService {
   /** Tells the balancers to send requests again. */
   async undrain(signal: AbortSignal): Promise<HookResult> {
     this.#enter({ kind: 'serving' });
+    await this.optionalAgentCheck?.awaitReturn(signal);
     const why = await this.#firstReason(async (one) => one.awaitReturn?.(signal));
     return why === undefined ? done : { isDone: false, why };
   }
@@ -291,6 +316,7 @@ export class BalancedService {
   #enter(state: DrainState): void {
     this.#state = state;
     this.agentCheck?.setDrained(!this.isServing);
+    this.optionalAgentCheck?.setDrained(!this.isServing);
   }
 
   async #firstReason(

@@ -53,11 +53,13 @@ export class HostDrain {
   async answerBalancers(signal: AbortSignal): Promise<void> {
     await this.#service.healthPort?.listen(signal);
     await this.#service.agentCheck?.listen(signal);
+    await this.#service.optionalAgentCheck?.listen(signal);
     this.#isAnswering = true;
   }
 
   async leaveBalancers(): Promise<void> {
-    if (this.#service.agentCheck === undefined || this.#service.isServing) return;
+    const { agentCheck, optionalAgentCheck, isServing } = this.#service;
+    if (isServing || (agentCheck === undefined && optionalAgentCheck?.isProbed !== true)) return;
     const late = new LinkedController().abortAfter(systemClock, undoDrainMsMax);
     await late.during((signal) => this.#undoDrain(signal));
   }
@@ -122,10 +124,13 @@ export class HostDrain {
       const why = 'answerBalancers() has not been called';
       return serves === undefined ? done : { isDone: false, why };
     };
-    // The drain command may stop the service, so it runs last unless it is what diverts the
+    // The drain command may stop the service, so it runs last unless it may be what diverts the
     // traffic.
-    const isProbed = this.#service.askedBy !== 'nobody';
-    for (const step of isProbed ? [drainService, runCommand] : [runCommand, drainService]) {
+    const steps =
+      this.#service.askedBy === 'nobody'
+        ? [() => this.#service.drainBeforeCommand(ofWaits, onWait), runCommand, drainService]
+        : [drainService, runCommand];
+    for (const step of steps) {
       const result = await step();
       if (!result.isDone) return result;
     }

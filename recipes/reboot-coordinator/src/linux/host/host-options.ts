@@ -44,7 +44,7 @@ export interface LinuxHostOptions {
   readonly serves?: string | undefined;
   /**
    * The address for HAProxy's agent checks. Defaults to port 2382 on all interfaces, unless
-   * `drainCommand` or `healthPort` is set.
+   * `healthPort` is set. With `drainCommand`, HAProxy need not use the default port.
    */
   readonly agentCheck?: { readonly host?: string | undefined; readonly port: number } | undefined;
   /**
@@ -126,7 +126,8 @@ export type Durations = { readonly [name in keyof typeof defaultDurations]: numb
 const msMax = 24 * 24 * 3_600_000;
 
 /**
- * Returns the address for HAProxy's agent checks; undefined if the host is drained in another way.
+ * Returns the address at which HAProxy must send agent checks; undefined if the host can be drained
+ * in another way.
  */
 export function agentCheckOf(options: LinuxHostOptions): LinuxHostOptions['agentCheck'] {
   const { serves, agentCheck, drainCommand, healthPort } = options;
