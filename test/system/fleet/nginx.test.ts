@@ -7,6 +7,7 @@ import {
   appendFileSync,
   chmodSync,
   existsSync,
+  mkdirSync,
   readFileSync,
   statSync,
   writeFileSync,
@@ -16,6 +17,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { realTime } from '../../../recipes/reboot-coordinator/src/balancer/balancer.ts';
 import { HealthPort } from '../../../recipes/reboot-coordinator/src/balancer/health-port.ts';
+import { whyOnlyNginx } from '../../../recipes/reboot-coordinator/src/balancer/only-nginx.ts';
 import { NginxPoller } from '../../../recipes/reboot-coordinator/src/nginx/poller.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import {
@@ -111,6 +113,26 @@ function newPoller(t: TestContext, { list, healthPort, env }, now = () => 0) {
 describe('the nginx poller', {
   skip: !existsSync(executable) && `there is no ${executable}`,
 }, () => {
+  test('tells the agent on its host when it is the only load balancer', async (t) => {
+    const [site, root] = [await startSite(t), temporaryDirectory()];
+    const RUNTIME_DIRECTORY = join(root, 'run/lockstep-nginx');
+    mkdirSync(RUNTIME_DIRECTORY, { recursive: true });
+    let now = 0;
+    const agent = new HealthPort({
+      ...{ port: site.healthPort, delayMs: 1, onProbed: () => {}, isDrained: () => false },
+      checkService: async () => ({ isHealthy: true }),
+      time: { ...realTime, now: () => now },
+    });
+    await agent.listen(t.signal);
+    now = 60_000;
+    const rounds = newPoller(t, { ...site, env: { ...site.env, RUNTIME_DIRECTORY } });
+    await rounds();
+    assert.match(await whyOnlyNginx(root), /only nginx/);
+    await agent.answer({ from: '127.0.0.9', id: 'other', applied: 'up' });
+    await rounds();
+    assert.equal(await whyOnlyNginx(root), undefined);
+  });
+
   test('tolerates one missed check, reloads only on a change, and preserves the file', async (t) => {
     const site = await startSite(t);
     const { answers, reports } = await startAgents(t, site);

@@ -80,3 +80,19 @@ test('a host that nginx keeps down eventually needs an operator', async () => {
     assert.deepEqual(await port.rotation(), { isHealthy: false, why, isReturning });
   }
 });
+
+test('an nginx is the only load balancer if no other has checked the host, even a silent one', async () => {
+  const hasOneNginx = async (callers, ms) => {
+    const { port, time } = polledBy(callers);
+    await time.pause(1_000);
+    await time.pause(ms);
+    return port.hasOneNginx();
+  };
+  assert.equal(await hasOneNginx({ a: nginx }, 20_000), true);
+  assert.equal(await hasOneNginx({ a: nginx }, 1_000), undefined);
+  assert.equal(await hasOneNginx({ a: nginx, cloud: () => undefined }, 20_000), false);
+  const { port, time } = polledBy({ a: nginx });
+  await port.answer({ from: 'b', id: 'b', applied: 'up' });
+  await time.pause(600_000);
+  assert.equal(port.hasOneNginx(), false);
+});

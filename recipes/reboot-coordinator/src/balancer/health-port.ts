@@ -9,7 +9,12 @@ import type { OnWait } from '../agent/host.ts';
 import { durationText } from '../policy/duration-text.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { NginxConfirmations, type Poll } from './nginx-confirmations.ts';
-import { type HealthAnswer, parseReport, reportHeader } from './nginx-report.ts';
+import {
+  type HealthAnswer,
+  onlyBalancerHeader,
+  parseReport,
+  reportHeader,
+} from './nginx-report.ts';
 import { plainAddress } from './tcp-connections.ts';
 
 /**
@@ -98,6 +103,8 @@ export class HealthPort implements Balancer {
     const from = plainAddress(response.req.socket.remoteAddress ?? '');
     const { status, text } = await this.answer(report && { ...report, from });
     const headers = { 'content-type': 'text/plain', 'cache-control': 'no-store' };
+    const isOnly = this.hasOneNginx();
+    if (isOnly !== undefined) response.setHeader(onlyBalancerHeader, String(isOnly));
     response.writeHead(status, { ...headers, connection: 'close' }).end(`${text}\n`);
   }
 
@@ -148,6 +155,12 @@ export class HealthPort implements Balancer {
 
   #hasOnlyNginx(): boolean {
     return this.#nginx.isPolled && this.#options.time.now() > this.#plainCheckAt + this.#silenceMs;
+  }
+
+  /** Returns whether this host gets all its traffic from one nginx; undefined if it can't tell yet. */
+  hasOneNginx(): boolean | undefined {
+    if (this.#options.time.now() < this.#startedAt + discoveryMs) return undefined;
+    return this.#hasOnlyNginx() && this.#nginx.hostCount === 1;
   }
 
   async rotation(): Promise<RotationOutcome> {

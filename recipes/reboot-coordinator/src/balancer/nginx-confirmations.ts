@@ -79,6 +79,11 @@ export class NginxConfirmations {
     return this.#within(silenceMs).length > 0;
   }
 
+  /** Includes the hosts that are down. */
+  get hostCount(): number {
+    return new Set(this.#within(retiredMs).map(({ from, host }) => `${from} ${host}`)).size;
+  }
+
   rotation(): RotationOutcome {
     const out = this.#within(silenceMs).find(
       ({ applied, answer }) => applied !== 'up' || answer === 'drained',

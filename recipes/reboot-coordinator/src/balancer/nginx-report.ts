@@ -21,6 +21,12 @@ export interface NginxReport {
 
 export const reportHeader = 'lockstep-nginx';
 
+/**
+ * A response header: `true` if no other load balancer checks this agent. It is missing if the agent
+ * has only just started, or is older than 3.0.
+ */
+export const onlyBalancerHeader = 'lockstep-only-balancer';
+
 export function formatReport({ id, applied, host = '' }: NginxReport): string {
   return `${id} ${applied} ${host}`.trim();
 }

@@ -1,10 +1,16 @@
 /** Polls an agent's health port. */
 import { LinkedController, systemClock } from '@lockstep/client/internal';
-import { formatReport, type NginxReport, reportHeader } from '../balancer/nginx-report.ts';
+import {
+  formatReport,
+  type NginxReport,
+  onlyBalancerHeader,
+  reportHeader,
+} from '../balancer/nginx-report.ts';
 import { httpRequest, isSuccess, reasonOf, textOf } from '../system/http-request.ts';
 
 export type PollResult =
-  { readonly kind: 'serving' | 'drained' } | { readonly kind: 'failed'; readonly why: string };
+  | { readonly kind: 'serving' | 'drained'; readonly isOnlyBalancer?: boolean | undefined }
+  | { readonly kind: 'failed'; readonly why: string };
 
 const timeoutMs = 5_000;
 
@@ -18,8 +24,11 @@ async function request(url: URL, report: NginxReport, signal: AbortSignal): Prom
   try {
     const headers = { [reportHeader]: formatReport(report) };
     const response = await httpRequest(url, { headers, signal });
-    if ((await textOf(response, 1)).trim() === 'drained') return { kind: 'drained' };
-    if (isSuccess(response)) return { kind: 'serving' };
+    const header = response.headers[onlyBalancerHeader];
+    const isOnlyBalancer = header === undefined ? undefined : header === 'true';
+    if ((await textOf(response, 1)).trim() === 'drained')
+      return { kind: 'drained', isOnlyBalancer };
+    if (isSuccess(response)) return { kind: 'serving', isOnlyBalancer };
     return { kind: 'failed', why: `HTTP ${response.statusCode}` };
   } catch (error) {
     const why = signal.aborted ? `no response within ${timeoutMs / 1_000} s` : reasonOf(error);

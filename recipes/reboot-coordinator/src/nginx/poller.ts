@@ -7,8 +7,9 @@ import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { type PollClock, realTime } from '../balancer/balancer.ts';
 import type { AppliedState } from '../balancer/nginx-report.ts';
+import { markOnlyNginx } from '../balancer/only-nginx.ts';
 import { applicationMachineId, readMachineId } from '../system/machine-id.ts';
-import { pollAgent } from './agent-health.ts';
+import { type PollResult, pollAgent } from './agent-health.ts';
 import { findMaster, type NginxContext, reload, testConfiguration } from './nginx-process.ts';
 import { isModified, readServerFile, type ServerFile, writeServerFile } from './server-file.ts';
 import { ServerHealth } from './server-health.ts';
@@ -68,7 +69,15 @@ export class NginxPoller {
       if (signal.aborted) return;
       warn(`${(error as Error).message}; reboots will wait until nginx can be updated`);
     }
-    await Promise.all([...this.#health].map(([host, health]) => this.#poll(host, health)));
+    const results = await Promise.all(
+      [...this.#health].map(([host, health]) => this.#poll(host, health)),
+    );
+    const answers = results.flatMap((one) =>
+      one.kind === 'failed' ? [] : (one.isOnlyBalancer ?? []),
+    );
+    if (answers.length === 0) return;
+    const isOnly = !answers.includes(false);
+    await markOnlyNginx(this.#options.env, isOnly).catch((error: Error) => warn(error.message));
   }
 
   /** Returns the files with up-to-date marks. A host that is new to this process keeps its mark. */
@@ -114,7 +123,7 @@ export class NginxPoller {
     log(`reloaded nginx; servers in rotation: ${servers.filter(isUp).length} of ${servers.length}`);
   }
 
-  async #poll(host: string, health: ServerHealth): Promise<void> {
+  async #poll(host: string, health: ServerHealth): Promise<PollResult> {
     const { paths, healthPort, log } = this.#options;
     const id = createHash('sha256')
       .update([hostname(), host, ...paths].join())
@@ -131,6 +140,7 @@ export class NginxPoller {
       log(
         `${host} is ${health.mark ?? 'serving'}${result.kind === 'failed' ? `: ${result.why}` : ''}`,
       );
+    return result;
   }
 
   /** A host is up if it serves in every upstream that lists it, on at least one port. */
