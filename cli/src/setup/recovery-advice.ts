@@ -1,6 +1,6 @@
 /** Advice that leads an operator to the most complete copy of a cluster's data. */
 import type { Paths } from '../host-files/paths.ts';
-import { scheduledBackups } from '../snapshots/retention.ts';
+import { scheduledBackups } from '../host-files/scheduled-backups.ts';
 
 /** Returns undefined if this host has no local backup, or if they can't be listed. */
 export async function newestLocalBackup({ backups }: Paths): Promise<string | undefined> {

@@ -1,18 +1,10 @@
 /** Decides which backups of a schedule are deleted. */
 import { existsSync } from 'node:fs';
-import { readdir, rm, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { rm, stat, writeFile } from 'node:fs/promises';
+import { scheduledBackups } from '../host-files/scheduled-backups.ts';
 
 /** A complete backup's size is a multiple of this. */
 const blockBytes = 512;
-
-export const backupNamePattern = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
-
-/** Returns the backups of the schedule, the oldest first. */
-export async function scheduledBackups(directory: string): Promise<string[]> {
-  const names = (await readdir(directory)).filter((name) => backupNamePattern.test(name));
-  return names.sort().map((name) => join(directory, name));
-}
 
 /**
  * Deletes all but `keep` backups, and returns the deleted files. Keeps the verified backup

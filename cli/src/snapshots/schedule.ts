@@ -14,14 +14,10 @@ import {
   withPassword,
 } from '../framework/index.ts';
 import { serveLiveness } from '../framework/liveness.ts';
+import { backupNamePattern, scheduledBackups } from '../host-files/scheduled-backups.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
 import { NoRoomError } from './no-room-error.ts';
-import {
-  backupNamePattern,
-  backupsWithLostWrites,
-  deleteOld,
-  scheduledBackups,
-} from './retention.ts';
+import { backupsWithLostWrites, deleteOld } from './retention.ts';
 import {
   confirmSaved,
   removeStaleFiles,
