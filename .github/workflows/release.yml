@@ -30,7 +30,7 @@ jobs:
           check-latest: true
           package-manager-cache: false
       - run: .github/scripts/check-tag.sh "$GITHUB_REF_NAME"
-      - run: sudo apt-get update && sudo apt-get install --yes rpm
+      - run: sudo apt-get update && sudo apt-get install --yes rpm patchelf
       - run: npm ci
       - run: npm run release
       - run: node .github/scripts/smoke-test-npm.js dist/release

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
+import { LinuxHost } from '../src/linux/host/linux-host.ts';
+import { FakeRoot } from './support/fake-root.ts';
 import { startFleet } from './support/fleet.ts';
 
 /**
@@ -207,6 +209,33 @@ test('the host of the only balancer installs updates, and reboots only on reques
   await fleet.run(fleet.operator.now('a'));
   await fleet.until(({ hosts }) => hosts[0].version === 'v2');
 });
+
+for (const scope of ['group', 'fleet']) {
+  test(`the only nginx waits until its ${scope} has a maintenance window`, async (t) => {
+    const fleet = await startFleet(t, { members: 1 });
+    await fleet.group('lb', { limit: { count: 1 } });
+    const root = new FakeRoot(t);
+    root.write('run/lockstep-nginx/only-balancer', '');
+    const host = new LinuxHost({ root: root.path });
+    const { signal } = t;
+    const why = [
+      await host.whyOnlyBalancer([], signal),
+      await host.whyOnlyBalancer([], signal, true),
+    ];
+    const machine = Object.assign(fleet.add('a', { group: 'lb' }), {
+      abilities: async () => ({ knowsTarget: true, hasChecks: true, askedBy: 'nobody' }),
+      whyOnlyBalancer: async (_groups, _signal, anyTime) => why[Number(anyTime)],
+    });
+    machine.habits.installed = 'v2';
+    await fleet.pass(900_000);
+    assert.equal(machine.running, 'v1');
+    assert.match((await fleet.host('a')).patchIssue.why, /only nginx/);
+    const windows = ['daily 00:00-23:59'];
+    if (scope === 'fleet') await fleet.run(fleet.operator.setFleet({ windows }));
+    else await fleet.group('lb', { limit: { count: 1 }, windows });
+    await fleet.until(({ hosts }) => hosts[0].version === 'v2');
+  });
+}
 
 test('a long drain in another backend holds up no host', async (t) => {
   const fleet = await startFleet(t, { members: 1 });

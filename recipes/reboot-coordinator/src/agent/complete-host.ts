@@ -128,8 +128,9 @@ export class CompleteHost {
   async whyOnlyBalancer(
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
+    mayRebootAnyTime?: boolean,
   ): Promise<string | undefined> {
-    return this.#host.whyOnlyBalancer?.(groups, signal);
+    return this.#host.whyOnlyBalancer?.(groups, signal, mayRebootAnyTime);
   }
 
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {

@@ -20,6 +20,7 @@ import type {
   Services,
 } from '../../agent/host.ts';
 import { BalancedService, type ServiceOptions } from '../../balancer/balanced-service.ts';
+import { whyOnlyNginx } from '../../balancer/only-nginx.ts';
 import { servedAddress } from '../../balancer/served-address.ts';
 import {
   type Check,
@@ -254,11 +255,15 @@ export class LinuxHost implements Host {
     await this.#service.healthPort?.retirePollers(isInFleet);
   }
 
-  whyOnlyBalancer(
+  async whyOnlyBalancer(
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
+    mayRebootAnyTime = false,
   ): Promise<string | undefined> {
-    return this.#service.whyOnlyBalancer(groups, signal);
+    const why = await this.#service.whyOnlyBalancer(groups, signal);
+    // An nginx host that can be drained has something else to take over its traffic.
+    const canDrain = (this.#options.serves ?? this.#options.drainCommand) !== undefined;
+    return why ?? (mayRebootAnyTime && !canDrain ? whyOnlyNginx(this.#root) : undefined);
   }
 
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
