@@ -131,6 +131,7 @@ test('every command that a message suggests runs', async (t) => {
           .replace(/(?<= -- ).*/, 'true')
           .replace(/(?<=--change )\S+/, '2')
           .replace(/(?<=--rev )\S+|REVISION|LIMIT|SECONDS/g, '1')
+          .replace('DURATION', '5m')
           .replace(placeholders, 'x')
           .replace(/(?<=--token-file )\S+/, tokenFile),
       )

@@ -87,7 +87,7 @@ function changes(a, b, path = []) {
   return [...names].flatMap((name) => changes(a[name], b[name], [...path, name]));
 }
 
-test('a merge contains both changes and no others, or reports a conflict', () => {
+test('a merge contains both changes and no others, or reports a conflict', async () => {
   const name = fc.constantFrom('a', 'b', 'c');
   const leaf = fc.oneof(fc.nat(1), fc.array(fc.nat(1), { maxLength: 2 }));
   const objectOf = (value) => fc.dictionary(name, value, { noNullPrototype: true });
@@ -127,6 +127,6 @@ test('a merge contains both changes and no others, or reports a conflict', () =>
     if (conflicts.length > 0) seen.conflicting++;
     else if (own.length > 0 && other.length > 0) seen.merged++;
   });
-  fc.assert(property, { seed: 1, numRuns: 2_000 });
+  await fc.assert(property, { seed: 1, numRuns: 2_000 });
   assert.ok(seen.merged > 200 && seen.conflicting > 200, JSON.stringify(seen));
 });

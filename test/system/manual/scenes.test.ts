@@ -7,6 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
 import { files, root } from '../../lint/sources.ts';
+import { write } from '../../support/processes/installed-package.ts';
 import { until } from '../../support/processes/processes.ts';
 import { blocksOf, codeOf, commandsOf } from './blocks.ts';
 import { type Running, Shell, type Variables } from './shell.ts';
@@ -342,6 +343,27 @@ describe('the manual', { concurrency: 2 }, () => {
         /shop\.mjs on .* up to date\n1 reader checked/,
       );
       assert.match(await shell.run(commandsOf(clients)[0]), /shop\.mjs on .* websocket /);
+    },
+  );
+
+  scene(
+    'proves an urgent fix',
+    ['docs/reboots/policies.md: Roll out an urgent fix'],
+    async (shell, runbook) => {
+      await shell.serveNewCluster();
+      const install = (version: string): void =>
+        write(`${shell.folder}/host`, {
+          'proc/sys/kernel/random/boot_id': '11111111-2222-3333-4444-555555555555',
+          'var/lib/dpkg/status': `Package: libssl3\nSource: openssl\nVersion: ${version}\nArchitecture: all\nStatus: install ok installed\n`,
+        });
+      install('3.0.15-1~deb12u1');
+      await shell.run('lockstep reboot groups set web --limit 1');
+      const options = '--id web-1 --root host --state-dir state --no-member --reboot-command true';
+      shell.start(`lockstep reboot agent --group web ${options}`);
+      const prove = `${commandsOf(runbook)[0]} || echo "exit code $?"`;
+      await eventually(shell, prove, /: it has libssl3 3\.0\.15-1~deb12u1\nexit code 5/);
+      install('3.0.16-1~deb12u1');
+      assert.match(await shell.run(prove), /^patched: .*\nopenssl: .* on 1 host\s*$/);
     },
   );
 

@@ -96,7 +96,8 @@ test('backups from before a restore rotate, but not those from before a data los
     return [1, 2, 3, 4, 5].filter((day) => !files().includes(dated(day)));
   };
   assert.deepEqual(await deletedAfter(async () => {}), []);
-  const restore = () => lockstep(['snapshot', 'restore', good, '--data-dir', dataDir, '--name', 'a']);
+  const restore = () =>
+    lockstep(['snapshot', 'restore', good, '--data-dir', dataDir, '--name', 'a']);
   assert.deepEqual(await deletedAfter(restore), [1]);
 });
 
