@@ -209,7 +209,7 @@ export class OpenKey {
       (kv) => kv && formatValue(valueIn(kv), draft.form),
     );
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
-    return mergeJson(base.text, draft.text, theirs.text);
+    return mergeJson(base.text, draft.text, normalizeLineBreaks(theirs.text));
   }
 
   /** Merges the current version's changes into the draft. The user still has to save it. */

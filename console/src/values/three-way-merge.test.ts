@@ -36,11 +36,11 @@ const rows = {
     '{"9":9007199254740992,"1":1.50,"a":1}',
     '{"9":9007199254740992,"1":1.50,"a":2}',
   ],
-  'the indentation and the final line break': [
-    '{\n\t"a": 1\n}\n',
-    '{\n\t"a": 2\n}\n',
-    '{"a": 1, "b": 1}',
-    '{\n\t"a": 2,\n\t"b": 1\n}\n',
+  'the formatting of both sides': [
+    '{\n\t"a": 1,\n\n\t"l": [1, "\\u00e9,}"],\n\t"o": {}\n}\n',
+    '{\n\t"a": 2,\n\n\t"l": [1, "\\u00e9,}"],\n\t"o": {}\n}\n',
+    '{\n\t"a": 1,\n\n\t"l": [1, "\\u00e9,}"],\n\t"o": { "x": 1 },\n\t"b": [ 1 ]\n}\n',
+    '{\n\t"a": 2,\n\n\t"l": [1, "\\u00e9,}"],\n\t"o": { "x": 1 },\n\t"b": [ 1 ]\n}\n',
   ],
   'a list that both have changed is a conflict': [
     '{"up":[{"on":true,"host":1},{"on":true,"host":3}]}',

@@ -19,52 +19,81 @@ export interface Conflict {
   readonly theirs: string | undefined;
 }
 
-type Fields = ReadonlyMap<string, JsonTree>;
-/** Undefined stands for a missing field. */
-type Field = JsonTree | undefined;
+/** An object's members as they were typed. `head` has the name and the whitespace around it. */
+type Fields = ReadonlyMap<string, { readonly head: string; readonly value: string }>;
+/** A value's JSON text; undefined for a missing field. */
+type Field = string | undefined;
 
-/** Returns undefined unless all three texts are JSON objects without duplicate names. */
+/**
+ * Each field keeps the formatting of the side that it comes from. Returns undefined unless all
+ * three texts are JSON objects without duplicate names.
+ */
 export function mergeJson(base: string, mine: string, theirs: string): MergeResult | undefined {
-  const [was, own, other] = [base, mine, theirs].map(parseStrictJson);
-  if (!(isFields(was) && isFields(own) && isFields(other))) return undefined;
+  if (![base, mine, theirs].every((text) => isObject(parseStrictJson(text)))) return undefined;
   const conflicts: Conflict[] = [];
   let taken = 0;
 
   function mergeField(path: readonly string[], was: Field, own: Field, other: Field): Field {
-    if (isFields(was) && isFields(own) && isFields(other))
-      return mergeFields(path, was, own, other);
-    if (isSame(was, other)) return own;
-    if (isSame(was, own) || isSame(own, other)) {
+    if (was?.startsWith('{') && own?.startsWith('{') && other?.startsWith('{'))
+      return mergeObjects(path, was, own, other);
+    const [old, a, b] = [was, own, other].map((text) => text && parseStrictJson(text));
+    if (isSame(old, b)) return own;
+    if (isSame(old, a) || isSame(a, b)) {
       taken++;
       return other;
     }
-    conflicts.push({ path, theirs: other === undefined ? undefined : jsonText(other) });
+    conflicts.push({ path, theirs: b && jsonText(b) });
     return own;
   }
 
-  function mergeFields(path: readonly string[], was: Fields, own: Fields, other: Fields): Fields {
-    const merged = new Map<string, JsonTree>();
+  function mergeObjects(
+    path: readonly string[],
+    base: string,
+    mine: string,
+    theirs: string,
+  ): string {
+    const [was, own, other] = [fieldsOf(base), fieldsOf(mine), fieldsOf(theirs)];
     const takesOrder = isInOrder(own, was) && !isInOrder(other, was);
     if (takesOrder) taken++;
-    for (const name of takesOrder ? interleave(other, own) : interleave(own, other)) {
-      const value = mergeField([...path, name], was.get(name), own.get(name), other.get(name));
-      if (value !== undefined) merged.set(name, value);
-    }
-    return merged;
+    const [first, second] = takesOrder ? [other, own] : [own, other];
+    const members = interleave(first, second).flatMap((name) => {
+      const [old, a, b] = [was, own, other].map((fields) => fields.get(name)?.value);
+      const value = mergeField([...path, name], old, a, b);
+      return value === undefined ? [] : `${(first.get(name) ?? second.get(name))?.head}${value}`;
+    });
+    const model = own.size > 0 || members.length === 0 ? mine : theirs;
+    const end = model.slice(model.slice(0, model.lastIndexOf('}')).trimEnd().length);
+    return `${model.slice(0, model.indexOf('{'))}{${members.join(',')}${end}`;
   }
 
-  const [indent = ''] = /(?<=\n)[ \t]+(?=")/.exec(`${mine}\n${theirs}`) ?? [];
-  const ending = mine.slice(mine.trimEnd().length);
-  return { text: jsonText(mergeFields([], was, own, other), indent) + ending, conflicts, taken };
+  return { text: mergeObjects([], base, mine, theirs), conflicts, taken };
 }
 
-function isFields(value: Field): value is Fields {
+/** @param object valid JSON. */
+function fieldsOf(object: string): Fields {
+  const fields = new Map<string, { head: string; value: string }>();
+  let [depth, start, colon] = [0, object.indexOf('{'), -1];
+  for (const { 0: token, index } of object.matchAll(/"(?:[^"\\]|\\.)*"|[{}[\],:]/g)) {
+    if (depth === 1 && token === ':') colon = index;
+    if (depth === 1 && colon > start && (token === ',' || token === '}')) {
+      const value = object.slice(colon + 1, index).trim();
+      const head = object.slice(start + 1, object.indexOf(value, colon + 1));
+      fields.set(JSON.parse(object.slice(start + 1, colon)), { head, value });
+      start = index;
+    }
+    if (token === '{' || token === '[') depth++;
+    if (token === '}' || token === ']') depth--;
+  }
+  return fields;
+}
+
+function isObject(value: JsonTree | undefined): value is ReadonlyMap<string, JsonTree> {
   return value !== undefined && isJsonObject(value);
 }
 
 /** Ignores the order of an object's fields, which tools such as `jq -S` change. */
-function isSame(a: Field, b: Field): boolean {
-  if (isFields(a) && isFields(b))
+function isSame(a: JsonTree | undefined, b: JsonTree | undefined): boolean {
+  if (isObject(a) && isObject(b))
     return a.size === b.size && [...a].every(([name, value]) => isSame(value, b.get(name)));
   if (Array.isArray(a) && Array.isArray(b))
     return a.length === b.length && a.every((item, at) => isSame(item, b[at]));
