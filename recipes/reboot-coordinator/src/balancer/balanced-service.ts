@@ -259,19 +259,6 @@ export class BalancedService {
     return [...(this.agentCheck?.balancers ?? []), ...(this.healthPort?.probeSources ?? [])];
   }
 
-  /**
-   * Drains the host ahead of its drain command, if HAProxy uses the optional agent check. Traffic
-   * that remains is no failure, because the command may divert it. Call {@link drain} afterwards.
-   */
-  async drainBeforeCommand(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
-    const check = this.optionalAgentCheck;
-    if (check?.isProbed !== true || this.#state.kind === 'drained') return done;
-    this.#enter({ kind: 'draining' });
-    await check.awaitDrain(signal, onWait);
-    await this.#awaitRequests(signal, onWait).catch(() => {});
-    return signal.aborted ? { isDone: false, why: 'aborted' } : done;
-  }
-
   /** Tells the balancers to send no requests, and waits for the open ones. */
   async drain(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
     const was = this.#state;
@@ -283,6 +270,7 @@ export class BalancedService {
       await Promise.all([this.#activeInferred?.noteTraffic(signal), this.#reachability?.record()]);
     if (signal.aborted) return { isDone: false, why: 'aborted' };
     this.#enter({ kind: 'draining' });
+    await this.optionalAgentCheck?.awaitDrain(signal, onWait);
     const why =
       (await this.#firstReason((one) => one.awaitDrain(signal, onWait))) ??
       (await this.#awaitRequests(signal, onWait).catch((error: Error) => error.message));

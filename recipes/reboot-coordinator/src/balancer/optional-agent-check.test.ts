@@ -33,14 +33,14 @@ async function newProbe(t: TestContext): Promise<() => Promise<string>> {
   return async () => (await connect(address).toArray()).join('').trim();
 }
 
-test('a drain command waits for HAProxy only if it sends agent checks', async (t) => {
+test('after a drain command, the host waits for HAProxy only if it sends agent checks', async (t) => {
   const weight = await newProbe(t);
   const { host, hasRunCommand } = await hostWithCommand(t);
   assert.deepEqual([await weight(), await weight()], ['100%', '100%']);
   const draining = host.drain(facts, t.signal);
   while ((await weight()) !== '0%') t.signal.throwIfAborted();
-  assert.equal(await hasRunCommand(), false);
-  assert.deepEqual([await draining, await hasRunCommand()], [{ isDone: true }, true]);
+  assert.equal(await hasRunCommand(), true);
+  assert.deepEqual(await draining, { isDone: true });
   const undraining = host.undrain(facts, t.signal);
   while ((await weight()) !== '100%') t.signal.throwIfAborted();
   assert.deepEqual(await undraining, { isDone: true });

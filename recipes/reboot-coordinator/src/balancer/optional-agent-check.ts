@@ -1,7 +1,8 @@
 /**
  * The agent check of a host that has a drain command. That command may divert the traffic itself, or
  * merely stop a worker and leave the rest to HAProxy. Whether HAProxy sends agent checks tells
- * which, so their absence never holds up a reboot.
+ * which, so their absence never holds up a reboot. The command still runs first, because it may
+ * hand a role over to another server.
  */
 import type { OnWait } from '../agent/host.ts';
 import { AgentCheck } from './haproxy-agent-check.ts';
@@ -31,7 +32,7 @@ export class OptionalAgentCheck {
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<void> {
-    await this.#haproxy.awaitDrain(signal, onWait);
+    if (this.isProbed) await this.#haproxy.awaitDrain(signal, onWait);
   }
 
   async awaitReturn(signal: AbortSignal): Promise<void> {

@@ -126,11 +126,8 @@ export class HostDrain {
     };
     // The drain command may stop the service, so it runs last unless it may be what diverts the
     // traffic.
-    const steps =
-      this.#service.askedBy === 'nobody'
-        ? [() => this.#service.drainBeforeCommand(ofWaits, onWait), runCommand, drainService]
-        : [drainService, runCommand];
-    for (const step of steps) {
+    const isProbed = this.#service.askedBy !== 'nobody';
+    for (const step of isProbed ? [drainService, runCommand] : [runCommand, drainService]) {
       const result = await step();
       if (!result.isDone) return result;
     }
