@@ -159,3 +159,18 @@ for (const defect of ['breaks the service', 'hangs'] satisfies Defect[]) {
     assert.deepEqual([scene.site.acts.length, db.machine.boots], [1, 1]);
   });
 }
+
+for (const [what, windows, arrivesMs] of [
+  ['arrives late in a window', ['Sun 02:00-06:00'], 200 * minute],
+  ['waits for a 45-minute window', ['Sun 02:00-02:45'], -2 * minute],
+] as const) {
+  test(`an update that ${what} is still tested`, async (t) => {
+    const { scene, web } = await start(t, { ...declared('web'), windows }, 3);
+    await scene.skipTo(sundayOpensAt + arrivesMs - 2 * minute);
+    scene.site.release('openssl', '2');
+    await scene.pass(14 * minute);
+    assert.equal(countWith(web, 'openssl=2'), 1);
+    assert.ok((await minutesUntil(scene, 3, 'openssl=2', 10)) <= 10);
+    assertQuiet(scene);
+  });
+}

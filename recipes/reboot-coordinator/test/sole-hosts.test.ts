@@ -167,6 +167,40 @@ for (const [what, { ofDb, ofWeb = own('web'), records, ...fleet }, expected] of 
     { db: waiting(kernel, 5), ofDb: opened(5 * minuteMs) },
     goes,
   ],
+  [
+    "goes ahead at an operator's request",
+    { ...both, records: { [keys.now('db-1')]: request } },
+    goes,
+  ],
+  [
+    'goes ahead in the last 45 minutes with a period of its own',
+    {
+      ...both,
+      ofDb: { windows: ['daily 12:00-12:45'], canaryForMs: minuteMs, isDefaultPeriod: undefined },
+    },
+    goes,
+  ],
+  [
+    'goes ahead if it alone is opened with a short period',
+    { ...both, ofDb: opened(minuteMs) },
+    goes,
+  ],
+  [
+    'waits if both are opened with a short period',
+    { ...both, ofDb: opened(minuteMs), ofWeb: own('web', opened(minuteMs)) },
+    webFirst,
+  ],
+  [
+    'waits only an hour for a group whose slot is taken by a host that is down',
+    {
+      db: waiting(kernel, 60),
+      web: waiting(kernel),
+      records: {
+        [keys.host('web-0')]: { id: 'web-0', group: 'web', via: 'agent', state: 'idle', since: 0 },
+      },
+    },
+    goes,
+  ],
   ['lets another default canary go first', { ...both, ofWeb: byDefault('web') }, webFirst],
   [
     'follows once that canary has passed',

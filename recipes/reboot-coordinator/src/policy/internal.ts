@@ -5,7 +5,7 @@ export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
 export type { Opening } from './calendar/schedule.ts';
 export { Schedule } from './calendar/schedule.ts';
-export { fullPeriodOf, hasDefaultPeriod } from './canary/period-length.ts';
+export { hasDefaultPeriod, shortestPeriodOf } from './canary/period-length.ts';
 export type { GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
 export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
 export { firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';

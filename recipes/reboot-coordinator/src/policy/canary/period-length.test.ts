@@ -13,7 +13,7 @@ const opened = (minutes: number, canaryForMs?: number) => ({
   opened: {
     by: 'ann',
     reason: 'CVE',
-    at: now - minute,
+    at: now - 15 * minute,
     until: now + minutes * minute,
     canaryForMs,
   },
@@ -25,6 +25,12 @@ for (const [what, policy, minutes, fleet = {}] of [
   ['45 minutes before the window closes', { ...byDefault, ...until('12:45') }, 0],
   ["before the fleet's window closes", byDefault, 0, until('12:45')],
   ['before a blackout', { ...byDefault, blackouts: ['daily 12:30-13:00'] }, 0],
+  [
+    'in the first 15 minutes of a short window',
+    { ...byDefault, windows: ['daily 11:46-12:15'] },
+    60,
+  ],
+  ['after those', { ...byDefault, windows: ['daily 11:45-12:15'] }, 0],
   ['while the window is closed', { ...byDefault, ...until('11:30') }, 60],
   ['before an opening ends', { ...byDefault, ...until('11:30'), ...opened(45) }, 0],
   ['before an opening ends, without a window', { ...byDefault, ...opened(45) }, 60],

@@ -10,6 +10,8 @@ import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts'
 
 /** The end of a window or opening that a default period leaves to the rollout. */
 const rolloutMs = 45 * 60_000;
+/** What a one-hour window leaves of a default period. */
+const shortestTestMs = 15 * 60_000;
 
 export interface PeriodLength {
   readonly forMs: number;
@@ -36,11 +38,38 @@ export function shortenedByOpening(group: FleetGroup, waitMs: number, now: numbe
   return Math.min(waitMs, openedMs ?? Infinity);
 }
 
-export function periodLengthOf(group: FleetGroup, fleet: Schedule, now: number): PeriodLength {
+/** Returns when the last part of the current window or opening begins; infinity if it has no end. */
+export function closingTimeOf(group: FleetGroup, fleet: Schedule, now: number): number {
+  const opening = group.opening(fleet, now);
+  return ((opening.isOpen ? opening.until : undefined) ?? Infinity) - rolloutMs;
+}
+
+/** @param requestedAt when the waiting host's request last gained an update. */
+export function periodLengthOf(
+  group: FleetGroup,
+  fleet: Schedule,
+  now: number,
+  requestedAt = -Infinity,
+): PeriodLength {
   const { name, policy } = group;
-  const opening = hasDefaultPeriod(name, policy) ? group.opening(fleet, now) : undefined;
-  const closesAt = opening?.isOpen ? opening.until : undefined;
-  const endsAt = (closesAt ?? Infinity) - rolloutMs;
+  const closingAt = hasDefaultPeriod(name, policy) ? closingTimeOf(group, fleet, now) : Infinity;
+  // An update that arrives late, or in a very short window, is still tested.
+  const startedAt =
+    now < closingAt ? -Infinity : Math.max(requestedAt, openSince(group, fleet, now));
+  const endsAt = Math.max(closingAt, startedAt + shortestTestMs);
   const forMs = now < endsAt ? shortenedByOpening(group, fullPeriodOf(policy), now) : 0;
   return { forMs, endsAt };
+}
+
+/** Returns when an open group opened, or negative infinity if that is too long ago to matter. */
+function openSince(group: FleetGroup, fleet: Schedule, now: number): number {
+  const earlier = group.plannedOpening(fleet, now - shortestTestMs);
+  if (earlier.isOpen) return -Infinity;
+  const openedAt = group.isOpened(now) ? group.policy?.opened?.at : undefined;
+  return Math.min(earlier.opensAt ?? Infinity, openedAt ?? Infinity);
+}
+
+/** Returns the least time for which a group's hosts wait for their canary. */
+export function shortestPeriodOf(group: string, policy: GroupPolicy): number {
+  return hasDefaultPeriod(group, policy) ? shortestTestMs : fullPeriodOf(policy);
 }
