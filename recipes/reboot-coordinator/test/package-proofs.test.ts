@@ -16,7 +16,7 @@ async function start(t, ...versions) {
     host.describePackage = async (name) => {
       const version = host.packages[name];
       const { reason: rebootReason } = await host.needsReboot();
-      const found = { scheme: 'dpkg', name, version, isComplete: true };
+      const found = { scheme: 'dpkg', name, version, isComplete: true, release: host.release };
       return { versions: version === undefined ? [] : [found], rebootReason };
     };
   }
@@ -42,8 +42,8 @@ test('the proof needs the fix on every host that has the package, and no earlier
     '  web/web-2: it has shop 1',
   ]);
   hosts[1].packages.shop = '3';
-  assert.deepEqual(await prove('shop>=2'), [
-    'patched: every host with shop runs 2 or later',
+  assert.deepEqual((await prove('shop>=2')).slice(0, 2), [
+    'patched: every host with shop has 2 or later, and needs no reboot',
     'shop: 2 on 1 host, 3 on 1 host, not installed on 1 host',
   ]);
   hosts[0].packages.shop = '1';
@@ -94,6 +94,29 @@ test('hosts that cannot answer fail the proof without a wait, but a job does not
     '  web/web-2: its agent cannot report packages; upgrade it',
     '  web/web-3: its agent is not responding',
   ]);
+});
+
+test('a host that may be leaving still counts', async (t) => {
+  const { scene, prove } = await start(t, '2');
+  const leaving = scene.fleet.add('web-2', { group: 'web', decommissionOnStop: true });
+  await scene.pass(minute);
+  leaving.stopAgent();
+  await scene.pass(10 * second);
+  assert.equal((await prove('shop>=2')).at(-1), '  web/web-2: its agent has stopped');
+});
+
+test("an Ubuntu flavor's kernel is compared only with a version for that flavor", async (t) => {
+  const { hosts, prove } = await start(t, '1', '1');
+  const boot = (host, flavor) => {
+    host.packages = { linux: '5.15.0-1004.6', [`linux-${flavor}`]: '5.15.0-1004.6' };
+    host.release = `5.15.0-1004-${flavor}`;
+  };
+  for (const host of hosts) boot(host, 'aws');
+  assert.match((await prove('linux>=5.15.0-131.141')).at(-1), /check 'linux-aws>=VERSION'$/);
+  assert.match((await prove('linux>=5.15.0-1004.6'))[0], /^patched/);
+  boot(hosts[1], 'gcp');
+  assert.match((await prove('linux>=5.15.0-1004.6')).at(-1), /check 'linux-gcp>=VERSION'$/);
+  assert.match((await prove('linux-aws>=5.15.0-1004.6'))[0], /^patched/);
 });
 
 test('the wait for an agent that never answers ends', async (t) => {

@@ -31,7 +31,7 @@ test('a broken source shows in the status, the history, a metric and the report,
   const { fleet, machines } = await startWeb(t);
   assert.deepEqual(patchLines(patchReport(await fleet.status()), 10), [
     'patched: 3 hosts, no reboots needed',
-    "not checked: updates that are not installed yet, other than apt's security updates (unless the agent uses --install); an agent with --source checks only those sources",
+    "not checked: updates that are not installed yet, other than apt's security updates and those that --install selects; an agent with --source checks only those sources; to prove a fix, use --package",
   ]);
   machines[0].need({ needed: 'unknown', why: 'exit code 127' });
   await fleet.pass(300_000);

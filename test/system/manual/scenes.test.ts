@@ -363,7 +363,10 @@ describe('the manual', { concurrency: 2 }, () => {
       const prove = `${commandsOf(runbook)[0]} || echo "exit code $?"`;
       await eventually(shell, prove, /: it has libssl3 3\.0\.15-1~deb12u1\nexit code 5/);
       install('3.0.16-1~deb12u1');
-      assert.match(await shell.run(prove), /^patched: .*\nopenssl: .* on 1 host\s*$/);
+      assert.match(
+        await shell.run(prove),
+        /^patched: .*\nopenssl: .* on 1 host\nnot checked: .*\s*$/,
+      );
     },
   );
 

@@ -6,12 +6,16 @@ import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { holdsSlot } from '../policy/records/host-phases.ts';
 import type { PackageAnswer } from '../policy/records/package-questions.ts';
 import { withoutRun } from '../policy/records/stored-host.ts';
-import { isAtLeast, type WantedVersion } from '../policy/wanted-version.ts';
+import {
+  fitsFlavor,
+  isAtLeast,
+  separateFlavorOf,
+  type WantedVersion,
+} from '../policy/wanted-version.ts';
 import {
   fleetFaults,
   hostList,
   type ReportedHost,
-  remainingHosts,
   toReportedHost,
   waitText,
 } from './patch-report.ts';
@@ -49,14 +53,15 @@ export function packageReport(
   const { at } = status;
   // A FleetLock client in a group of agents is a job that takes slots, not a machine.
   const withAgents = new Set(status.hosts.flatMap((one) => (one.via === 'agent' ? one.group : [])));
-  const hosts = remainingHosts(status).filter(
-    ({ via, group }) => via === 'agent' || !withAgents.has(group),
-  );
+  const hosts = status.hosts.filter(({ via, group }) => via === 'agent' || !withAgents.has(group));
   const lists: Record<Shortfall['list'], ReportedHost[]> = {
     outdated: [],
     waiting: [],
     unknown: [],
   };
+  const flavorOf = (answer: PackageAnswer | undefined): string | undefined =>
+    answer?.versions.map(separateFlavorOf)[0];
+  const flavors = new Set(hosts.flatMap((host) => flavorOf(answerOf(host, question)) ?? []));
   const counts = new Map<string, number>();
   let withoutPackage = 0;
   for (const host of hosts) {
@@ -64,9 +69,13 @@ export function packageReport(
     if (answer?.versions.length === 0 && answer.fault === undefined) withoutPackage++;
     for (const version of new Set(answer?.versions.map((one) => one.version)))
       counts.set(version, (counts.get(version) ?? 0) + 1);
-    const shortfall: Shortfall | undefined = answer
-      ? shortfallOf(host, answer, wanted, at)
-      : { list: 'unknown', why: whyNoAnswer(host, at) };
+    const flavor = fitsFlavor(wanted, flavors) ? undefined : flavorOf(answer);
+    const why =
+      flavor && `its kernel has its own version numbers; check 'linux-${flavor}>=VERSION'`;
+    const shortfall: Shortfall | undefined =
+      answer && !why
+        ? shortfallOf(host, answer, wanted, at)
+        : { list: 'unknown', why: why ?? whyNoAnswer(host, at) };
     if (shortfall) lists[shortfall.list].push(toReportedHost(host, undefined, shortfall.why));
   }
   const faults = fleetFaults(status, hosts, false);
@@ -91,7 +100,7 @@ function answerOf({ packageAnswers }: HostStatus, question: string): PackageAnsw
 function whyNoAnswer(host: HostStatus, now: number): string {
   if (host.via !== 'agent') return 'it uses FleetLock, which reports no packages';
   if (host.describesPackages) return 'its agent has not answered in time';
-  const absence = firstOf(hostProblems(decodeView(host), now), 'absent');
+  const absence = firstOf(hostProblems(decodeView(host), now), 'absent', 'left');
   return absence?.why ?? 'its agent cannot report packages; upgrade it';
 }
 
@@ -121,6 +130,9 @@ function shortfallOf(
   return holdsSlot(phase) ? { list: 'waiting', why: waitText(host, now) } : undefined;
 }
 
+const caveat =
+  "not checked: old code in login sessions, containers and Lockstep's own services, or anywhere on a host whose agent uses --source";
+
 /** @param shownMax the number of hosts to show in each list. */
 export function packageLines(report: PackageReport, shownMax: number): string[] {
   const { isPatched, withoutPackage, versions, outdated, waiting, unknown, faults } = report;
@@ -130,9 +142,11 @@ export function packageLines(report: PackageReport, shownMax: number): string[] 
   if (withoutPackage > 0) found.push(`not installed on ${hostsText(withoutPackage)}`);
   const verdict = outdated.length + waiting.length > 0 ? 'not patched' : 'not known to be patched';
   return [
-    isPatched ? `patched: every host with ${name} runs ${version} or later` : verdict,
+    isPatched
+      ? `patched: every host with ${name} has ${version} or later, and needs no reboot`
+      : verdict,
     ...(found.length > 0 ? [`${name}: ${found.join(', ')}`] : []),
-    ...faults,
+    ...(isPatched ? [caveat] : faults),
     ...hostList(report, `lack version ${version}`, outdated, shownMax),
     ...hostList(report, 'have it, but have yet to finish a reboot', waiting, shownMax),
     ...hostList(report, 'cannot answer', unknown, shownMax),

@@ -41,3 +41,20 @@ function namesKernel(wanted: string, release: string, packageVersion: string): b
   const isPackageAlike = packageVersion.replace(/^\d+:/, '').startsWith(series);
   return wanted === release || (wanted.startsWith(series) && !isPackageAlike);
 }
+
+/**
+ * Returns the flavor of an Ubuntu kernel that counts its releases separately, from 1000. An old
+ * `5.15.0-1004-aws` would pass for newer than the generic `5.15.0-131`.
+ */
+export function separateFlavorOf({ release = '' }: FoundVersion): string | undefined {
+  return /^\d+\.\d+\.0-\d{4}-([a-z].*)/.exec(release)?.[1];
+}
+
+/** Returns whether a version is meant for such a flavor, if the fleet has these. */
+export function fitsFlavor(
+  { name, version }: WantedVersion,
+  flavors: ReadonlySet<string>,
+): boolean {
+  const isNamed = name !== 'linux' && name !== 'kernel';
+  return isNamed || (flavors.size === 1 && /^\d+\.\d+\.0-\d{4}/.test(version));
+}

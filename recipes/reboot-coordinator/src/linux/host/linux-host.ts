@@ -69,6 +69,7 @@ import {
   packageFiles,
   packageObstacle,
   packagesChangedAt,
+  quietMs,
   recentActivity,
 } from '../packages/package-state.ts';
 import { hasNeedrestart, restartCommand } from '../reboot-sources/needrestart.ts';
@@ -112,6 +113,7 @@ export class LinuxHost implements Host {
   readonly #hooks: Hooks;
   readonly #drain: HostDrain;
   #onNeedChange = (): void => {};
+  #quietTimer: NodeJS.Timeout | undefined;
   #bootId: string | undefined;
   #hasBooted = false;
   #image: HostImage | undefined;
@@ -343,7 +345,8 @@ export class LinuxHost implements Host {
   /** @internal */
   async packageLists(): Promise<PackageLists | undefined> {
     const { install, dryRun } = this.#options;
-    if (install === 'apt' || dryRun === true || this.#isSimulatedBoot) return undefined;
+    // An install command downloads the updates itself, and would find the lists locked.
+    if (install !== undefined || dryRun === true || this.#isSimulatedBoot) return undefined;
     const readsLists = (await this.#need.sources()).some(
       ({ name }) => name === securityUpdatesName,
     );
@@ -357,7 +360,13 @@ export class LinuxHost implements Host {
 
   async #othersActivity(): Promise<Obstacle | undefined> {
     const at = await packagesChangedAt(this.#root);
-    return this.#installer?.madeChangeAt(at) ? undefined : recentActivity(this.#root, at);
+    if (this.#installer?.madeChangeAt(at)) return undefined;
+    const activity = await recentActivity(this.#root, at);
+    // No file changes when the quiet period ends, and the next poll may be hours away.
+    clearTimeout(this.#quietTimer);
+    if (activity !== undefined)
+      this.#quietTimer = setTimeout(this.#onNeedChange, at + quietMs - Date.now() + 100).unref();
+    return activity;
   }
 
   async #replaceBlockedImage(signal: AbortSignal): Promise<void> {

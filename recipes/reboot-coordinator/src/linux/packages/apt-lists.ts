@@ -2,7 +2,7 @@ import type { PackageLists } from '../../agent/host.ts';
 import { aptChangedAt, refreshLists } from './apt.ts';
 import { packageObstacle, recentActivity } from './package-state.ts';
 
-/** apt's package lists on a host whose agent doesn't install with apt, and so never refreshes them. */
+/** apt's package lists on a host whose agent installs nothing, and so never refreshes them. */
 export function aptLists(env: NodeJS.ProcessEnv): PackageLists {
   let ownChangeAt: number | undefined;
   return {

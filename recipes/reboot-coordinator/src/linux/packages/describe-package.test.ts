@@ -122,6 +122,22 @@ const rows = {
       'linux>=6.8.0-52-generic': 'old',
     },
   ],
+  "an Ubuntu flavor's source": [
+    (t) =>
+      debian(
+        t,
+        [
+          'linux-image-5.15.0-1077-aws 5.15.0-1077.84 linux-signed-aws',
+          'linux-modules-5.15.0-1076-aws 5.15.0-1076.83 linux-aws',
+        ],
+        '5.15.0-1077-aws',
+      ),
+    {
+      'linux-aws>=5.15.0-1077.84': 'fixed',
+      'linux-aws>=5.15.0-1078.85': 'old',
+      'linux-gcp>=5.15.0-1': 'absent',
+    },
+  ],
   'a kernel from no package proves nothing': [
     (t) => debian(t, debianKernels, '6.1.0-custom'),
     { 'linux>=6.1.1-1': 'unknown' },

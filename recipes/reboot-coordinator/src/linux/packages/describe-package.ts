@@ -5,6 +5,7 @@ import { versionParts } from '../../policy/version-order.ts';
 import { textOf } from '../../system/host-files.ts';
 import type { QueryResult, SystemContext } from '../../system/systemd.ts';
 import { isContainer, runningKernel } from '../boot/installed-kernels.ts';
+import { flavorOf } from '../boot/kernel-versions.ts';
 import { type InstalledPackage, listPackages, packageDatabases } from './package-database.ts';
 import { packageObstacle } from './package-state.ts';
 
@@ -40,7 +41,10 @@ async function findVersions(
   if (all.length === 0) return { fault: 'it has no dpkg or rpm database' };
   const release = await runningKernel(context.root);
   const kernels = all.filter((one) => containsKernel(one, release));
-  const kernelNames = ['linux', 'kernel', ...kernels.flatMap((one) => [one.name, one.source.name])];
+  // Ubuntu's advisories name a flavor's source, such as linux-aws, whose image is linux-signed-aws.
+  const kernelNames = kernels
+    .flatMap(({ name, source }) => [name, source.name, source.name.replace('-signed', '')])
+    .concat('linux', 'kernel', `linux-${flavorOf(release)}`);
   // Older kernels stay installed, and the source "linux" also builds headers and tools.
   if (kernelNames.includes(name)) return findKernel(kernels[0], release, context.root);
   const found = new Map<string, FoundVersion>();

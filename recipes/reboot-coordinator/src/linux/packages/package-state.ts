@@ -37,7 +37,7 @@ const dpkgDatabase = '/var/lib/dpkg/status';
 
 const clockSlackMs = 60_000;
 /** How long a script or playbook may take between a package manager's run and its next step. */
-const quietMs = 2 * 60_000;
+export const quietMs = 2 * 60_000;
 
 /** The files that change during an installation, but not during a query. */
 export const packageFiles: readonly string[] = ['/boot/', dpkgDatabase, ...rpmDatabases];

@@ -20,8 +20,8 @@ export function aptPolicy(
 }
 
 export interface UpgradePlan {
-  /** `isSecurity` is set if the new version is in a security archive. */
-  readonly upgrades: readonly { name: string; old: string; isSecurity: boolean }[];
+  /** `from` lists the archives with the new version, as in `Debian-Security:12/stable-security`. */
+  readonly upgrades: readonly { name: string; old: string; from: string }[];
   readonly kept: readonly string[];
 }
 
@@ -36,11 +36,7 @@ export async function simulateUpgrade(
   // Each upgrade is `Inst NAME [OLD] (NEW ORIGINS [ARCHITECTURE])`.
   const upgrades = Array.from(
     plan.value.matchAll(/^Inst (\S+) \[(\S+)\] \(\S+ ([^)]*)/gm),
-    ([, name = '', old = '', from = '']) => ({
-      name,
-      old,
-      isSecurity: /-security[:, ]/i.test(from),
-    }),
+    ([, name = '', old = '', from = '']) => ({ name, old, from }),
   );
   const kept = /^.* kept back:\n((?: .*\n)+)/m.exec(plan.value)?.[1]?.match(/\S+/g) ?? [];
   return { value: { upgrades, kept } };

@@ -53,6 +53,20 @@ test('replaced code waits for the quiet period, and is scanned again after it an
   assert.equal(root.callsOf('needrestart').length, 3);
 });
 
+test('the end of the quiet period triggers a poll', async (t) => {
+  const { finds, updated, system } = debian(t);
+  const host = new LinuxHost(system);
+  finds('nginx.service');
+  updated(1);
+  const onChange = t.mock.fn();
+  await host.watchNeed(onChange, t.signal);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  await host.needsReboot(t.signal);
+  assert.equal(onChange.mock.callCount(), 0);
+  t.mock.timers.tick(61_000);
+  assert.equal(onChange.mock.callCount(), 1);
+});
+
 test('a host with another reason to reboot neither waits nor scans again', async (t) => {
   const { root, finds, updated, system } = debian(t);
   const host = new LinuxHost(system);

@@ -16,14 +16,19 @@ const archives = {
   vendor: ['vendor', { proxy: 3 }],
 };
 
-function ask(t, { config = '', pins = [], shop = 1, suites = [] }) {
+function ask(t, { config = '', pins = [], shop = 1, fixes = {}, suites = [] }) {
   const root = new FakeRoot(t);
   const used = ['bookworm', 'bookworm-security', 'bookworm-backports', 'vendor', ...suites];
   for (const codename of used) {
     const [suite, packages, more = ''] = archives[codename];
     const list = `var/lib/apt/lists/mirror.invalid_dists_${codename}`;
-    root.write(`${list}_Release`, `Suite: ${suite}\nCodename: ${codename}\n${more}`);
-    const entries = Object.entries(packages).map((one) => `${entry(...one)}Filename: f\nSize: 1\n`);
+    root.write(
+      `${list}_Release`,
+      `Origin: ${codename === 'vendor' ? 'Vendor' : 'Debian'}\nSuite: ${suite}\nCodename: ${codename}\n${more}`,
+    );
+    const entries = Object.entries({ ...packages, ...(suite === 'stable-security' && fixes) }).map(
+      (one) => `${entry(...one)}Filename: f\nSize: 1\n`,
+    );
     root.write(`${list}_main_binary-all_Packages`, entries.join('\n'));
   }
   const lines = used.map((one) => `deb [trusted=yes] http://mirror.invalid ${one} main\n`);
@@ -68,6 +73,19 @@ const hosts = {
     {},
   ],
   "a vendor's repository pinned high": [{ pins: [['*', 'release a=vendor', 900]], shop: 2 }, {}],
+  "a vendor's version that sorts below the distribution's": [
+    { pins: [['*', 'release o=Vendor', 900]], shop: 2, fixes: { proxy: '1:2' } },
+    {},
+  ],
+  "a default release, and the next release's security archive": [
+    {
+      config: defaultRelease,
+      suites: ['trixie-security'],
+      pins: [['*', 'release n=trixie-security', 50]],
+      shop: 2,
+    },
+    {},
+  ],
   "the next release's security archive pinned low": [
     { suites: ['trixie-security'], pins: [['*', 'release n=trixie-security', 50]], shop: 2 },
     {},

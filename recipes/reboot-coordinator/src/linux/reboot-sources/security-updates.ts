@@ -67,8 +67,8 @@ async function findUpdates(context: SourceContext): Promise<AptResult<string[]>>
   if ('fault' in plan) return plan;
   const found: string[] = [];
   const others = [...plan.value.kept];
-  for (const { name, old, isSecurity } of plan.value.upgrades) {
-    if (isSecurity) found.push(`${name}=${old}`);
+  for (const { name, old, from } of plan.value.upgrades) {
+    if (/-security[:, ]/i.test(from)) found.push(`${name}=${old}`);
     else others.push(name);
   }
   if (others.length === 0) return { value: found };
