@@ -16,7 +16,9 @@ test('a year of good updates in differing batches needs no command and raises no
     await scene.days(7 * (week - 1));
     const [name, version] = week % 4 === 0 ? ['linux', `v${week}`] : ['openssl', `${week}`];
     site.release(name, version);
-    await scene.pass(9 * minute);
+    await scene.pass(6 * minute);
+    // The only database host waits an hour in case the web hosts get its own update too.
+    await scene.skipTo(7 * (week - 1) * day + 9 * hour + 4 * minute, 3 * minute);
     assert.ok(
       site.servers.every(({ installed }) => installed.get(name) === version),
       `week ${week}`,
