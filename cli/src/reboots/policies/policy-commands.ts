@@ -69,7 +69,7 @@ lockstep reboot groups get web --output json`,
       summary: 'check for updates now, and reboot outside the windows',
       description:
         "Temporarily lets a group's hosts reboot outside the maintenance windows and during " +
-        'blackouts, if they need to. Agents with --install check for updates at their next poll, ' +
+        'blackouts, if they need to. Agents that use apt or --install check for updates at their next poll, ' +
         'and "patched" waits for that. Limits, canary periods, pauses and checks still apply.',
       options: {
         '--all': 'open every group',
