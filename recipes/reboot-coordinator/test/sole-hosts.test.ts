@@ -181,9 +181,9 @@ for (const [what, { ofDb, ofWeb = own('web'), records, ...fleet }, expected] of 
     goes,
   ],
   [
-    'goes ahead if it alone is opened with a short period',
+    'waits even if it is opened first, with a short period',
     { ...both, ofDb: opened(minuteMs) },
-    goes,
+    webFirst,
   ],
   [
     'waits if both are opened with a short period',
