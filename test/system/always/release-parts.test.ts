@@ -89,7 +89,7 @@ test(
   linuxOnly,
   async () => {
     const node = nodeOf('24.1.0', 'a small program that loads libnode.so');
-    const options = environmentWith('npm', 'dpkg-deb', 'rpmbuild');
+    const options = environmentWith('npm', 'dpkg-deb', 'rpmbuild', 'patchelf');
     for (const name of ['executable.js', 'deb.js', 'linux-packages.js']) {
       await assert.rejects(run(process.execPath, [script(name), '--node', node], options), {
         code: 1,
@@ -122,7 +122,7 @@ test(
     const { stderr } = await run(
       process.execPath,
       words,
-      environmentWith('npm', 'dpkg-deb', 'rpmbuild'),
+      environmentWith('npm', 'dpkg-deb', 'rpmbuild', 'patchelf'),
     );
     assert.deepEqual(stderr.trim().split('\n'), [
       'build --',
