@@ -35,10 +35,9 @@ function script(name: string): string {
   return fileURLToPath(new URL(`../../../packaging/${name}`, import.meta.url));
 }
 
-/** Without a PATH, a release that is not refused cannot run npm, and so deletes nothing. */
+/** Without npm on its PATH, a release that is not refused deletes nothing. */
 function release(words: readonly string[]): Promise<unknown> {
-  const env = { PATH: temporaryDirectory() };
-  return run(process.execPath, [script('release.js'), ...words], { env });
+  return run(process.execPath, [script('release.js'), ...words], environmentWith('patchelf'));
 }
 
 /**
