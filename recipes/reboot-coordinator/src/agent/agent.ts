@@ -7,7 +7,7 @@ import { recordRefusal } from '../policy/steps/duplicate-ids.ts';
 import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
 import { type HostFacts, recordAgentStop, registerHost } from '../policy/steps/registration.ts';
 import type { Step } from '../policy/steps/step.ts';
-import { HostRefusedError, retryErrorText } from '../store/errors.ts';
+import { HostRefusedError, ignoreInvalid, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
@@ -263,6 +263,7 @@ export class Agent {
     const { phase } = own;
     this.#retryPause.follow(withoutRun(phase));
     this.#runs.follow(own);
+    // An invalid policy must not keep a host from being undrained.
     if (context.abilities.askedBy !== undefined)
       await syncPolicy(own, context).catch(ignoreInvalid);
     if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
@@ -381,13 +382,6 @@ function hardwareOf(
 
 function isRerunPending({ phase, health }: RegisteredHost, { session }: Identity): boolean {
   return !holdsSlot(phase) && health.kind === 'asked' && health.session === session.leaseId;
-}
-
-/**
- * Swallows an InvalidError, because an invalid policy must not keep a host from being undrained.
- */
-function ignoreInvalid(error: unknown): void {
-  if (!(error instanceof InvalidError)) throw error;
 }
 
 function isPermanent(error: LockstepError): boolean {

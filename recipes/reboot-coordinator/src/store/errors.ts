@@ -1,4 +1,4 @@
-import { DeniedError, LockstepError, UnauthenticatedError } from '@lockstep/client';
+import { DeniedError, InvalidError, LockstepError, UnauthenticatedError } from '@lockstep/client';
 
 /**
  * Thrown when an agent must not run on its host, because another machine has the same ID or the
@@ -30,4 +30,9 @@ export function retryErrorText(
   return error instanceof DeniedError
     ? `permission denied: the user needs ${permissions}`
     : message;
+}
+
+/** A rejection handler that treats an invalid record as a missing one. */
+export function ignoreInvalid(error: unknown): undefined {
+  if (!(error instanceof InvalidError)) throw error;
 }

@@ -1,5 +1,5 @@
-import { InvalidError } from '@lockstep/client';
 import type { RegisteredHost } from '../../policy/records/host-phases.ts';
+import { ignoreInvalid } from '../../store/errors.ts';
 import type { AgentContext } from '../context.ts';
 import type { PackageLists, PendingUpdates } from '../host.ts';
 
@@ -23,10 +23,8 @@ export class ListRefresh {
     const lists = await settings.host.packageLists();
     const { installer } = settings.host;
     if ((installer?.requestRefresh ?? lists) === undefined) return;
-    const policy = await store.readPolicy(own.group, { signal: until }).catch((error: unknown) => {
-      // An invalid policy must not hide the host's updates.
-      if (!(error instanceof InvalidError)) throw error;
-    });
+    // An invalid policy must not hide the host's updates.
+    const policy = await store.readPolicy(own.group, { signal: until }).catch(ignoreInvalid);
     const { at = 0, until: closesAt = 0 } = policy?.opened ?? {};
     if (store.clock.now() < closesAt && at !== own.refreshedFor) {
       if (at !== this.#opening?.at) {

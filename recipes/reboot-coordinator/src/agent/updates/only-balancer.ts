@@ -2,6 +2,7 @@ import { DeniedError } from '@lockstep/client';
 import { ifValid } from '../../policy/policy-error.ts';
 import type { RegisteredHost } from '../../policy/records/host-phases.ts';
 import { readFleet } from '../../policy/records/stored-policies.ts';
+import { ignoreInvalid } from '../../store/errors.ts';
 import { type AgentContext, readStatsPages } from '../context.ts';
 import type { Obstacle } from '../host.ts';
 
@@ -21,7 +22,8 @@ async function hasNoWindow(
   { group }: RegisteredHost,
   { store, until: signal }: AgentContext,
 ): Promise<boolean> {
-  if ((await store.readPolicies({ signal })).get(group)?.windows?.length) return false;
+  const policy = await store.readPolicy(group, { signal }).catch(ignoreInvalid);
+  if (policy?.windows?.length) return false;
   try {
     const kv = await store.client.get(store.keys.fleet, { signal });
     return !(kv && ifValid(() => readFleet(kv.value)))?.windows?.length;
