@@ -7,7 +7,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Rollbacks } from '../../agent/host.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
-import { compareVersions, type VersionScheme } from '../../policy/version-order.ts';
+import { compareVersions, type VersionScheme, versionParts } from '../../policy/version-order.ts';
 import { readSmallFile, writeSmallFile } from '../../system/small-file.ts';
 import { type InstalledPackage, listPackages, packageDatabases } from './package-database.ts';
 import { listBytesMax, packageName } from './package-system.ts';
@@ -59,7 +59,7 @@ export class InstalledVersions {
    */
   installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
     const matches = (found: InstalledPackage, version: string): boolean =>
-      found.isComplete && compareVersions(found.scheme, found.version, version) === 0;
+      found.isComplete && spelledOut(found.version) === spelledOut(version);
     return this.#filter(packages, matches, signal);
   }
 
@@ -159,6 +159,11 @@ export class InstalledVersions {
 
 function wordsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.split(' '));
+}
+
+function spelledOut(version: string): string {
+  const { epoch = '0', upstream, release = '' } = versionParts(version);
+  return `${epoch}:${upstream}-${release}`;
 }
 
 function isOlder({ version, scheme }: InstalledPackage, other: string): boolean {
