@@ -80,3 +80,7 @@ export function versionParts(whole: string): VersionParts {
   const [, epoch, upstream = '', release] = /^(?:(\d+):)?(.*?)(?:-([^-]*))?$/.exec(whole) ?? [];
   return { epoch, upstream, release };
 }
+
+export function withoutEpoch(version: string): string {
+  return version.replace(/^\d+:/, '');
+}

@@ -1,7 +1,7 @@
 /** The package version that fixes a vulnerability, and whether a host has it. */
 import { PolicyError } from './policy-error.ts';
 import type { FoundVersion } from './records/package-questions.ts';
-import { compareLikeDpkg, compareVersions, versionParts } from './version-order.ts';
+import { compareLikeDpkg, compareVersions, versionParts, withoutEpoch } from './version-order.ts';
 
 export interface WantedVersion {
   readonly name: string;
@@ -38,7 +38,7 @@ export function isAtLeast(found: FoundVersion, wanted: string): boolean {
  */
 function namesKernel(wanted: string, release: string, packageVersion: string): boolean {
   const series = release.slice(0, release.indexOf('-') + 1);
-  const isPackageAlike = packageVersion.replace(/^\d+:/, '').startsWith(series);
+  const isPackageAlike = withoutEpoch(packageVersion).startsWith(series);
   return wanted === release || (wanted.startsWith(series) && !isPackageAlike);
 }
 

@@ -1,7 +1,7 @@
 /** Finds the versions that a host has of a package, for `lockstep reboot patched --package`. */
 import type { Need } from '../../agent/host.ts';
 import type { FoundVersion, PackageFacts } from '../../policy/records/package-questions.ts';
-import { versionParts } from '../../policy/version-order.ts';
+import { versionParts, withoutEpoch } from '../../policy/version-order.ts';
 import { textOf } from '../../system/host-files.ts';
 import type { QueryResult, SystemContext } from '../../system/systemd.ts';
 import { isContainer, runningKernel } from '../boot/installed-kernels.ts';
@@ -65,7 +65,7 @@ function sourceVersion(one: InstalledPackage, siblings: readonly InstalledPackag
   if (scheme === 'dpkg')
     return version.startsWith(`${source.version}+b`) ? version : source.version;
   const sharesVersion = (other: InstalledPackage): boolean =>
-    other.version.replace(/^\d+:/, '') === other.source.version;
+    withoutEpoch(other.version) === other.source.version;
   const { epoch } = versionParts(([one, ...siblings].find(sharesVersion) ?? one).version);
   return epoch === undefined ? source.version : `${epoch}:${source.version}`;
 }
@@ -81,7 +81,7 @@ function containsKernel(one: InstalledPackage, release: string): boolean {
     return named === release;
   }
   const isImage = /^kernel[\d.]*(?:-(?:64k|debug|lt|ml|rt|uek))*(?:-core)?$/.test(name);
-  if (isImage) return release.startsWith(`${version.replace(/^\d+:/, '')}.`);
+  if (isImage) return release.startsWith(`${withoutEpoch(version)}.`);
   // SUSE's package 6.4.0-150600.23.25.1 of kernel-default contains 6.4.0-150600.23.25-default.
   return release === `${version.replace(/\.\d+$/, '')}-${name.replace(/^kernel-/, '')}`;
 }
