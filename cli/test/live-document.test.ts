@@ -211,7 +211,7 @@ test('only --delete removes entries of a map that is stored in one key', async (
     (await run(smaller)).stderr,
     /lacks:\n {2}app\/blocked\/t1\n {2}app\/blocked\/t2\/b\n/,
   );
-  assert.match((await run('{"blocked":false}', '--merge')).stderr, /add --delete/);
+  assert.match((await run('{"blocked":false}', '--merge')).stderr, /import or copy with --delete/);
   await run(smaller, '--merge');
   assert.deepEqual(await stored(), ['{"t1":true,"t2":{"a":[],"b":2},"t3":true}', 'hidden']);
   await run(smaller, '--delete');

@@ -171,12 +171,15 @@ export interface WireError {
     readonly compactRevision?: number | undefined;
     /** For `reply_evicted`: the store's revision after the request, if known. */
     readonly revision?: number | undefined;
+    /** For `permission_denied`: what the user would need, in words, if that is known. */
+    readonly missing?: string | undefined;
   };
 }
 
 export interface ErrorDetails {
   readonly compactRevision?: number | undefined;
   readonly revision?: number | undefined;
+  readonly missing?: string | undefined;
 }
 
 /**
@@ -188,12 +191,14 @@ export class RequestError extends Error {
   readonly code: ErrorCode;
   readonly compactRevision: number | undefined;
   readonly revision: number | undefined;
+  readonly missing: string | undefined;
 
   constructor(code: ErrorCode, message?: string, details: ErrorDetails = {}) {
     super(message ?? errorTable[code].text);
     this.code = code;
     this.compactRevision = details.compactRevision;
     this.revision = details.revision;
+    this.missing = details.missing;
   }
 
   get kind(): ErrorKind {
@@ -211,6 +216,7 @@ export class RequestError extends Error {
         ambiguous,
         ...(this.compactRevision === undefined ? {} : { compactRevision: this.compactRevision }),
         ...(this.revision === undefined ? {} : { revision: this.revision }),
+        ...(this.missing === undefined ? {} : { missing: this.missing }),
       },
     };
   }

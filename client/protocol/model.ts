@@ -515,6 +515,8 @@ export interface UnreachableMember {
   readonly memberId: MemberId;
   /** How long the connection has been down, capped at the reporting member's uptime. */
   readonly forMs: number;
+  /** The entry in the status's `errors` that says why. Members before 3.0 omit it. */
+  readonly problem?: string | undefined;
 }
 
 export interface MoveLeaderParams {

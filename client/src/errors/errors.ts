@@ -146,6 +146,8 @@ export class BusyError extends LockstepError {
 /** The user does not have permission for this request. */
 export class DeniedError extends LockstepError {
   override readonly name = 'DeniedError';
+  /** What the user would need, such as `the root role`. etcd and 2.0 don't report it. */
+  declare readonly missing?: string;
 }
 
 /** The cluster requires authentication, and the credentials are missing, invalid or expired. */
@@ -320,7 +322,8 @@ export function errorFromWire(wire: unknown): LockstepError {
     const revision = typeof data.revision === 'number' ? data.revision : undefined;
     return new EvictedReplyError(message, revision);
   }
-  return errorFromCode(code, message, details);
+  const { missing } = data;
+  return Object.assign(errorFromCode(code, message, details), missing ? { missing } : {});
 }
 
 /** Quotes and shortens a key for use in a message. */

@@ -1,4 +1,3 @@
-import { DeadlineError } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
@@ -113,13 +112,7 @@ class ConfirmDialog implements Dialog {
       if (app.dialog === this) app.showDialog(undefined);
     } catch (error) {
       if (app.dialog !== this) throw error;
-      const isOutage = !app.isConnected || app.cluster.status?.leaderId === null;
-      this.#show(
-        undefined,
-        isOutage && error instanceof DeadlineError
-          ? `The cluster did not respond because it is unreachable or has lost quorum. ${error.ambiguous ? 'The action may still take effect, so check before you retry.' : 'Try again once it has recovered.'}`
-          : failureText(error, 'do this'),
-      );
+      this.#show(undefined, failureText(error, 'do this'));
     }
   }
 

@@ -27,8 +27,7 @@ export function downMembers(status: StatusResult, members: readonly MemberInfo[]
       const state = isRunning ? 'unhealthy' : 'down';
       return reason === undefined ? [] : [{ member, state, since: undefined, reason }];
     }
-    const reason = status.errors.find((error) => error.includes(` ${member.peerAddress}: `));
-    return [{ member, state: 'down', since: status.timeMs - link.forMs, reason }];
+    return [{ member, state: 'down', since: status.timeMs - link.forMs, reason: link.problem }];
   });
 }
 

@@ -22,6 +22,7 @@ import {
 } from './bulk-comparisons.ts';
 import { fileBytesMax } from './export.ts';
 import { checkImport, type ImportCheck } from './import-check.ts';
+import { withConsoleAdvice } from './remedies.ts';
 
 /** Values are kept in memory for only this many differences. */
 const shownMax = 200;
@@ -156,7 +157,10 @@ export class Transfer {
         (error: unknown) => {
           if (signal.aborted) return;
           this.#hasMissingHistory ||= error instanceof ForgottenError;
-          this.#end(undefined, fault ?? failureText(error, 'read these keys'));
+          this.#end(
+            undefined,
+            fault ?? failureText(withConsoleAdvice(error, this.job), 'read these keys'),
+          );
         },
       );
   }

@@ -34,6 +34,7 @@ import { differenceBox, typeTag } from '../values/value-view.ts';
 import { type BulkOperation, formatLabels } from './bulk-comparisons.ts';
 import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
+import { deleteOthersLabel, upcaseLabel } from './remedies.ts';
 import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
 import { commonFolder, scopeOfChange } from './undo-scope.ts';
 
@@ -158,7 +159,7 @@ function fields(
         @focus=${{ handleEvent: moveCaretToEnd, once: true }} @keydown=${writeOnEnter} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
     ${kind === 'import' ? otherKeysField(transfer) : nothing}
-    ${kind === 'copy' && !exact ? checkbox('Delete keys that are not in the source', others === 'delete', (checked) => transfer.choose({ others: checked ? 'delete' : 'keep' })) : nothing}`;
+    ${kind === 'copy' && !exact ? checkbox(deleteOthersLabel, others === 'delete', (checked) => transfer.choose({ others: checked ? 'delete' : 'keep' })) : nothing}`;
 }
 
 function otherKeysField(transfer: Transfer): TemplateResult {
@@ -341,7 +342,7 @@ function exportContent(app: ConsoleState, exported: Export): TemplateResult {
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${decodedKeyText(folder)}</code>`}</h2>
     <div class="bar">
       ${radioGroup(formatField, formatLabels, format, (one) => set({ format: one }))}
-      ${format === 'env' ? checkbox('Write db/host as DB_HOST', upcase, (checked) => set({ upcase: checked })) : nothing}
+      ${format === 'env' ? checkbox(upcaseLabel, upcase, (checked) => set({ upcase: checked })) : nothing}
     </div>
     ${content}
     ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : shortList(problems, '\n')))}

@@ -5,6 +5,7 @@ import { type ExportedFolder, readFolder, renderedFile, toEnvName } from '@locks
 import { isInternal } from '../keys/key-index.ts';
 import { bytesOf, bytesText, failureText, nameText } from '../page/format.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
+import { withConsoleAdvice } from './remedies.ts';
 
 /** The size of the largest file that the page imports or exports. */
 export const fileBytesMax = 16 * 1024 * 1024;
@@ -73,7 +74,9 @@ export class Export {
     this.#fault = undefined;
     if (typeDoubt !== undefined && format !== 'env') throw new Error(typeDoubt);
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
-    const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
+    const explain = (error: Error): string => withConsoleAdvice(error).message;
+    const options = { format, upcase, nested: true, outer, explain };
+    const { files, problems } = renderedFile(name, values, options);
     const text = new TextDecoder().decode(files.get(name));
     const garbled = format === 'env' && upcase ? garbledNames(values) : [];
     this.#file = { name, text, problems: [...problems, ...garbled] };

@@ -129,6 +129,7 @@ export function authorizePut(caller: Caller, put: PutRequest): void {
   throw new RequestError(
     'permission_denied',
     'etcdserver: permission denied; setting a schema requires permission to read all keys under its prefix',
+    { missing: 'permission to read all keys under the prefix of the schema' },
   );
 }
 

@@ -33,7 +33,7 @@ export function rootDenied(): RequestError {
 
 function permissionDenied(missing: string): RequestError {
   const { text } = errorTable.permission_denied;
-  return new RequestError('permission_denied', `${text}; the user lacks ${missing}`);
+  return new RequestError('permission_denied', `${text}; the user lacks ${missing}`, { missing });
 }
 
 function describeRange({ key, rangeEnd }: KeyRange): string {

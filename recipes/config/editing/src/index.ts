@@ -45,3 +45,4 @@ export {
 export { visibleShape } from './entries/visible-shape.ts';
 export { shortList } from './printable.ts';
 export { type JudgedReader, judgeReaders, lastChangeOf } from './reader-status.ts';
+export { isRemediable, type Remedy } from './remedies.ts';

@@ -251,11 +251,11 @@ function rangeOf(key: ByteString): TxnOperation {
 }
 
 function receiptsDenied(): RequestError {
-  return new RequestError(
-    'permission_denied',
-    'etcdserver: permission denied; the user needs a role with "readwrite" permission on the key ' +
-      `prefix "${receiptPrefix.replace('\xff', '\\xff')}", where the gateway records completed writes`,
-  );
+  const missing =
+    'a role with "readwrite" permission on the key ' +
+    `prefix "${receiptPrefix.replace('\xff', '\\xff')}", where the gateway records completed writes`;
+  const message = `etcdserver: permission denied; the user needs ${missing}`;
+  return new RequestError('permission_denied', message, { missing });
 }
 
 /**

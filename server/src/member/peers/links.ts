@@ -351,14 +351,14 @@ export class Links {
 
   /** Returns a message for each unreachable peer. */
   problems(): string[] {
-    const problems: string[] = [];
-    for (const peer of this.down()) {
-      // A member has no name until it has started.
-      const name = this.#events.members().get(peer.id)?.name ?? peer.id;
-      const peerLabel = name === '' ? peer.address : `${name} at ${peer.address}`;
-      problems.push(`not connected to ${peerLabel}: ${peer.problem || 'still connecting'}`);
-    }
-    return problems;
+    return this.down().map((peer) => this.problemOf(peer));
+  }
+
+  problemOf(peer: Peer): string {
+    // A member has no name until it has started.
+    const name = this.#events.members().get(peer.id)?.name ?? peer.id;
+    const peerLabel = name === '' ? peer.address : `${name} at ${peer.address}`;
+    return `not connected to ${peerLabel}: ${peer.problem || 'still connecting'}`;
   }
 
   tick(): void {

@@ -36,6 +36,7 @@ import {
 } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
 import { printable, shortList, textOf } from '../printable.ts';
+import { remediable } from '../remedies.ts';
 import {
   type Comparison,
   type Difference,
@@ -115,9 +116,7 @@ export async function revertComparison(
     undone.size + schemas.size + reorderedSections(origin.entries, after.folder.entries).length ===
     0
   )
-    throw new Error(
-      'that change did not affect these keys; list their revisions with "lockstep history KEY"',
-    );
+    throw remediable(Error, 'that change did not affect these keys', { kind: 'see-history' });
   const isUndone = (key: Uint8Array): boolean => undone.has(bytesFromArray(key));
   const undoComparison: Comparison<StoredPair> = {
     ...comparison,

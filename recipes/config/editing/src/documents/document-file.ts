@@ -126,7 +126,7 @@ export class DocumentFile {
           return now.entries.has(name) ? !change.entries.has(name) : deletes;
         if (deletes)
           note(
-            `kept ${printable(current.keyBytes)}: it cannot be represented in a file with the other keys; delete it with "lockstep del KEY"`,
+            `kept ${printable(current.keyBytes)}: it cannot be represented in a file with the other keys; delete it separately`,
           );
         return false;
       },

@@ -24,6 +24,7 @@ import {
 } from '../entries/entries.ts';
 import { mergeOrders } from '../entries/entry-order.ts';
 import type { Folder } from '../entries/read-entries.ts';
+import { remediable } from '../remedies.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';
 
@@ -129,7 +130,9 @@ function mergedValue(
 }
 
 export function sectionError(name: string): DocumentError {
-  return new DocumentError(`${name} would be both a value and a section; add --delete`);
+  return remediable(DocumentError, `${name} would be both a value and a section`, {
+    kind: 'delete-others',
+  });
 }
 
 /**

@@ -10,6 +10,7 @@ import {
 } from '@lockstep/config/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
+import { remediable } from '../remedies.ts';
 import { isUnsafeVariable, toEnvName } from './dotenv.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
@@ -46,6 +47,8 @@ export interface FileOptions {
   readonly defaults?: Pick<ExportedFolder, 'values' | 'outer'> | undefined;
   /** Returns the existing file's value for a name whose new value cannot be written. */
   readonly lastGood?: ((name: string) => string | undefined) | undefined;
+  /** Says why a value was left out. Default: the error's message. */
+  readonly explain?: ((error: Error) => string) | undefined;
 }
 
 /** A value or name that the format cannot hold. */
@@ -131,7 +134,8 @@ function writablePairs(values: readonly NamedValue[], options: FileOptions): Wri
       const isKept = old !== undefined && !pairs.has(old.name);
       if (isKept) pairs.set(old.name, old);
       const kept = isKept ? '; the file keeps the previous value' : '';
-      problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}${kept}`);
+      const why = options.explain?.(error) ?? error.message;
+      problems.push(`cannot write ${printable(named.key)} to the file: ${why}${kept}`);
     }
   }
   const inOrder = [...pairs.values()].sort((a, b) => compareBytes(a.key, b.key));
@@ -184,14 +188,13 @@ function isVariable(name: string): boolean {
 function variableName(name: string, { upcase, permitted }: FileOptions): string {
   const variable = upcase ? toEnvName(name) : name;
   if (isUnsafeVariable(variable) && !permitted?.includes(variable))
-    throw new FormatError(
-      `${variable} affects how shells or programs run; if you trust everyone who can write this key, pass --permit-variable ${variable}`,
-    );
+    throw remediable(FormatError, `${variable} affects how shells or programs run`, {
+      kind: 'permit-variable',
+      variable,
+    });
   if (isVariable(variable)) return variable;
-  const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';
-  throw new FormatError(
-    `"${printable(bytesOfText(variable))}" is not a valid environment variable name${next}`,
-  );
+  const fault = `"${printable(bytesOfText(variable))}" is not a valid environment variable name`;
+  throw upcase ? new FormatError(fault) : remediable(FormatError, fault, { kind: 'upcase' });
 }
 
 /**
@@ -211,7 +214,9 @@ function formatEnvValue(value: string): string {
     throw new FormatError('an environment variable cannot contain a NUL byte');
   const text = quoteEnvValue(value);
   if (text !== undefined) return text;
-  throw new FormatError(
-    'shells and dotenv libraries interpret its quotes, backslashes or carriage returns differently; use --format json',
+  throw remediable(
+    FormatError,
+    'shells and dotenv libraries interpret its quotes, backslashes or carriage returns differently',
+    { kind: 'use-json' },
   );
 }

@@ -33,6 +33,7 @@ import {
 } from '../diff/diff.ts';
 import { mayWrite } from '../diff/transactions.ts';
 import { printableText, textOf } from '../printable.ts';
+import { remediable } from '../remedies.ts';
 import {
   byName,
   canHaveFields,
@@ -109,7 +110,7 @@ function refuseClashes(now: Folder, { entries, origin }: DesiredContent): void {
   for (const pair of clashesIn(entries)) {
     const isOld = [now, origin].some((one) => pair.every(({ name }) => one?.entries.has(name)));
     if (isOld || pair.every(({ document }) => document === undefined)) continue;
-    throw clashError(now.prefix + pair[0].name, ', or import or copy with --delete');
+    throw remediable(Error, clashText(now.prefix + pair[0].name), { kind: 'delete-others' });
   }
 }
 
@@ -131,15 +132,13 @@ async function refuseNameInUse(
       const [denied] = await deniedAmong(client, [key]);
       const text = denied === undefined ? (await client.get(key))?.wireValue : undefined;
       if (typeof text !== 'string' || (isAbove && canHaveFields(valueIn(text, kind)))) continue;
-      throw clashError(isAbove ? key : start, '');
+      throw new Error(`${clashText(isAbove ? key : start)}; delete the old one first`);
     }
   }
 }
 
-function clashError(key: string, advice: string): Error {
-  return new Error(
-    `nothing was written: ${printableText(key)} would be both a value and a section; delete the old one first${advice}`,
-  );
+function clashText(key: string): string {
+  return `nothing was written: ${printableText(key)} would be both a value and a section`;
 }
 
 /** Returns the type metadata that must change, in this folder, its parents and its subfolders. */
