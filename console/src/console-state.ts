@@ -373,7 +373,7 @@ export class ConsoleState {
         key === undefined ? undefined : new OpenKey(this.client, this.writer, key, this.changed);
     }
     if (view === 'keys') this.keys.show(address);
-    if (view === 'events' || view === 'overview') this.keys.feed.need(emptyBytes);
+    if (view === 'events' || view === 'overview') this.keys.feed.need(folder);
     if (view === 'events' || view === 'keys') this.recent.follow(folder, internal);
     if (view === 'fleet') this.#followFleet();
     this.#showFleet();

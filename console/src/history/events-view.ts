@@ -2,6 +2,7 @@ import { type ByteString, textFromBytes } from '@lockstep/client/internal/protoc
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';
+import { absenceOf, unreadableFolderText } from '../login/absence.ts';
 import { countOf } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { keyName } from '../page/key-name.ts';
@@ -33,8 +34,7 @@ export function eventsPanel(app: ConsoleState): TemplateResult {
         ${address.view === 'events' ? checkbox('Show internal keys', address.internal, showInternal) : nothing}
         <button id="pause" class="plain" @click=${pause('button', !log.isPaused)}>${log.isPaused ? 'Resume' : 'Pause'}</button>
       </div>
-      ${recent.fault === undefined ? nothing : html`<p class="fault">${recent.fault}</p>`}
-      ${log.events.length === 0 && recent.isRead ? html`<p class="empty">No changes yet. They will appear here as they happen.</p>` : nothing}
+      ${remark(app)}
       <ol class="log" data-rows aria-label="Changes, newest first"
         @pointermove=${pause('pointer', true)} @pointerleave=${release} @click=${release}>
         ${repeat(
@@ -45,6 +45,23 @@ export function eventsPanel(app: ConsoleState): TemplateResult {
         ${recent.hasOlder ? html`<li class="older"><button @click=${() => recent.readOlder()}>Older changes</button></li>` : nothing}
       </ol>
     </section>`;
+}
+
+/** Says why the list is empty or incomplete. */
+function remark({ address, recent, keys, currentUser }: ConsoleState): unknown {
+  // Beside the keys, their list shows the watch's error.
+  const fault = recent.fault ?? (address.view === 'events' ? keys.feed.fault : undefined);
+  const searched = { prefixes: [address.folder], fault: fault ?? keys.feed.fault };
+  const absence =
+    recent.log.events.length === 0 && recent.isRead
+      ? absenceOf(currentUser, searched, {
+          all: 'No changes yet. They will appear here as they happen.',
+          some: 'The keys that you can read have no recent changes.',
+          none: unreadableFolderText,
+        })
+      : undefined;
+  if (absence !== undefined) return html`<p class="empty">${absence}</p>`;
+  return fault === undefined ? nothing : html`<p class="fault">${fault}</p>`;
 }
 
 function row(app: ConsoleState, events: Revision, at: number): TemplateResult {

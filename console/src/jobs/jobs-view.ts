@@ -5,8 +5,9 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import type { Listing } from '../locks/lock-search.ts';
-import { clientLink, totalText, unreadText } from '../locks/locks-view.ts';
+import { clientLink, emptyList, totalText, unreadText } from '../locks/locks-view.ts';
 import { searchBar } from '../locks/search-view.ts';
+import { absenceOf } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import {
   agoText,
@@ -34,7 +35,7 @@ export function jobsPanel(app: ConsoleState): TemplateResult {
       ${listing && noJobNotice(app, listing)}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${isLimited ? html`<p class="quiet">Only the jobs you have permission to read are listed.</p>` : nothing}
-      ${listing?.total === 0 && !isLimited && !fault ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
+      ${listing?.total === 0 ? emptyList(app, emptyPage('jobs', 'There are no jobs.')) : nothing}
       ${
         listing?.rows.length
           ? html`<table class="sheet jobs">
@@ -60,10 +61,13 @@ function noJobNotice(
   { rows }: Listing,
 ): TemplateResult | typeof nothing {
   if (name === undefined || rows.some((job) => job.name === name)) return nothing;
-  if (!['/', '.'].every((end) => currentUser.mayReadAll(bytesOf(name + end))))
-    return html`<p class="notice">You are not allowed to read the job ${nameText(name)}.</p>`;
-  if (locks.fault !== undefined) return nothing;
-  return html`<p class="notice">There is no job named ${nameText(name)}.</p>`;
+  const denied = `You are not allowed to read the job ${nameText(name)}.`;
+  const text = absenceOf(
+    currentUser,
+    { prefixes: [bytesOf(`${name}/`), bytesOf(`${name}.`)], fault: locks.fault },
+    { all: `There is no job named ${nameText(name)}.`, some: denied, none: denied },
+  );
+  return text === undefined ? nothing : html`<p class="notice">${text}</p>`;
 }
 
 function jobRow(app: ConsoleState, one: Observation): TemplateResult {

@@ -9,6 +9,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { folderReaders } from '../clients/clients-view.ts';
 import type { ConsoleState } from '../console-state.ts';
+import { absenceOf } from '../login/absence.ts';
 import { countOf, countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { keyText } from '../page/key-text.ts';
@@ -138,12 +139,17 @@ function folderMenu(app: ConsoleState, from: string, mayWrite: boolean): Templat
 function footer(app: ConsoleState): TemplateResult {
   const { address, listing, feed } = app.keys;
   const isReading = !feed.isLive && feed.fault === undefined;
-  const isUnreadable = listing.count === 0 && !app.currentUser.mayReadSome(address.folder);
+  const count = countOf(listing.count, 'key');
+  const searched = { prefixes: [address.folder], fault: feed.fault };
+  const total =
+    listing.count > 0
+      ? count
+      : absenceOf(app.currentUser, searched, { all: count, some: count, none: 'No access' });
   const label = `Show ${countOf(listing.internal, 'internal key')}`;
   const showInternal = (internal: boolean) => app.go({ ...address, internal });
   return html`
     <div class="footer">
-      <p id="key-count" role="status">${isReading ? 'Loading…' : isUnreadable ? 'No access' : countOf(listing.count, 'key')}</p>
+      <p id="key-count" role="status">${isReading ? 'Loading…' : total}</p>
       ${omissionNotes(app)}
       <a class="button bare changes" href=${fragmentOf({ ...viewAddress('events'), folder: address.folder })}>Recent changes</a>
       <span title="Keys used by locks, leases and reboots">

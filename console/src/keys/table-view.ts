@@ -3,6 +3,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';
+import { absenceOf, unreadableFolderText } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { bytesOf, countOf, preview, textPreview, valuePreview } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
@@ -56,24 +57,33 @@ export function table(app: ConsoleState): TemplateResult {
 }
 
 function emptyState({
-  keys: { search, address, listing },
+  keys: { search, address, listing, feed },
   currentUser,
 }: ConsoleState): TemplateResult {
   const lines = (what: string, advice: string) =>
     html`<p><strong>${what}</strong></p><p>${advice}</p>`;
-  const content = !search.isEmpty
-    ? lines(
-        `No key or value ${address.folder === '' ? '' : 'in this folder '}contains “${address.search.trim()}”.`,
-        'Each word can appear anywhere in a key or its value.',
-      )
-    : !currentUser.mayReadSome(address.folder)
-      ? lines('You do not have permission to read this folder.', 'Ask an administrator for access.')
-      : address.folder === '' && !currentUser.isLimited
-        ? emptyPage('keys', 'There are no keys yet.')
-        : lines(
-            'This folder is empty.',
-            'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, open the Folder menu and select Restore.',
-          );
+  const isTop = address.folder === '';
+  const here = isTop ? '' : 'in this folder ';
+  const contains = `contains “${address.search.trim()}”.`;
+  const searchHint = 'Each word can appear anywhere in a key or its value.';
+  const restoreHint =
+    'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, open the Folder menu and select Restore.';
+  const texts = search.isEmpty
+    ? {
+        all: isTop
+          ? emptyPage('keys', 'There are no keys yet.')
+          : lines('This folder is empty.', restoreHint),
+        some: lines('This folder has no keys that you can read.', restoreHint),
+      }
+    : {
+        all: lines(`No key or value ${here}${contains}`, searchHint),
+        some: lines(`Nothing ${here}that you can read ${contains}`, searchHint),
+      };
+  const content = absenceOf(
+    currentUser,
+    { prefixes: [address.folder], fault: feed.fault },
+    { ...texts, none: lines(unreadableFolderText, 'Ask an administrator for access.') },
+  );
   const hidden = `${countOf(listing.internal, 'internal key')} (for locks, leases or reboots) ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
   return html`<div class="empty" role="row"><div role="gridcell">
     ${listing.internal > 0 ? html`<p>${hidden}</p>` : content}

@@ -1,9 +1,10 @@
-import { bytesFromText } from '@lockstep/client/internal/protocol';
+import { bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
 import type { Observation, ObservedQueue, QueueClient } from '@lockstep/election/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
+import { absenceOf, noneVisible } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import {
   bytesOf,
@@ -38,7 +39,7 @@ export function locksPanel(app: ConsoleState): TemplateResult {
       ${listing && noHolderNotice(app, listing)}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
-      ${listing?.total === 0 && !isLimited && !fault ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
+      ${listing?.total === 0 ? emptyList(app, emptyPage('locks', 'There are no active locks or elections.')) : nothing}
       ${
         listing?.rows.length
           ? html`<table class="sheet locks">
@@ -61,8 +62,19 @@ export function totalText(
   state: string,
 ): string {
   if (listing === undefined) return locks.fault === undefined ? 'Loading…' : '';
-  if (listing.total === 0 && currentUser.isLimited) return 'none visible to you';
-  return `${countText(listing.total)} ${state}`;
+  const total = `${countText(listing.total)} ${state}`;
+  if (listing.total > 0) return total;
+  const searched = { prefixes: [emptyBytes], fault: locks.fault };
+  return (
+    absenceOf(currentUser, searched, { all: total, some: noneVisible, none: noneVisible }) ?? ''
+  );
+}
+
+/** Shows the first steps on the Locks or the Jobs page, if the whole store has none of them. */
+export function emptyList({ currentUser, locks }: ConsoleState, content: TemplateResult): unknown {
+  const searched = { prefixes: [emptyBytes], fault: locks.fault };
+  const all = html`<div class="empty">${content}</div>`;
+  return absenceOf<unknown>(currentUser, searched, { all, some: nothing, none: nothing });
 }
 
 function noHolderNotice(
@@ -72,10 +84,13 @@ function noHolderNotice(
   if (name === undefined || rows.some((lock) => lock.name === name)) return nothing;
   if (locks.checked?.jobs.some((job) => job.name === name))
     return html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`;
-  if (!currentUser.mayReadAll(bytesOf(`${name}/`)))
-    return html`<p class="notice">You are not allowed to read the lock ${nameText(name)}.</p>`;
-  if (locks.fault !== undefined) return nothing;
-  return html`<p class="notice">No client is holding or waiting for ${nameText(name)}.</p>`;
+  const denied = `You are not allowed to read the lock ${nameText(name)}.`;
+  const text = absenceOf(
+    currentUser,
+    { prefixes: [bytesOf(`${name}/`)], fault: locks.fault },
+    { all: `No client is holding or waiting for ${nameText(name)}.`, some: denied, none: denied },
+  );
+  return text === undefined ? nothing : html`<p class="notice">${text}</p>`;
 }
 
 function lockRows(app: ConsoleState, lock: Observation): TemplateResult {

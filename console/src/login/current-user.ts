@@ -11,6 +11,9 @@ import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-r
 import { bytesOf } from '../page/format.ts';
 import { folderOf } from '../page/url-fragment.ts';
 
+/** How many of the keys with some prefix a user may read. */
+export type Access = 'all' | 'some' | 'none';
+
 /**
  * The current user and its permissions. Must be refreshed regularly, because permissions can
  * change.
@@ -73,9 +76,10 @@ export class CurrentUser {
     );
   }
 
-  /** Returns whether the user may read every key with a prefix, as far as is known. */
-  mayReadAll(prefix: ByteString): boolean {
-    return this.mayReadSome(prefix) && !this.isLimitedIn(prefix);
+  /** The permissions of a client certificate's user are unknown, which counts as `all`. */
+  accessTo(prefix: ByteString): Access {
+    if (!this.mayReadSome(prefix)) return 'none';
+    return this.isLimitedIn(prefix) ? 'some' : 'all';
   }
 
   /** A limited user's first writable folder, or else the first readable one. */
