@@ -60,7 +60,12 @@ export class NewKey {
 
   type(input: Partial<Pick<NewKey, 'key' | 'text' | 'chosenForm'>>): void {
     if (!this.#isBusy) Object.assign(this, input);
+    if (input.key !== undefined) {
+      this.#keyFault = undefined;
+      this.#warnedKey = undefined;
+    }
     this.#valueFault = undefined;
+    this.#fault = undefined;
     this.#changed();
   }
 

@@ -27,6 +27,12 @@ export class LoginForm {
     return this.#fault;
   }
 
+  type(field: 'name' | 'password', text: string): void {
+    this[field] = text;
+    this.#fault = undefined;
+    this.#changed();
+  }
+
   /** Resolves with the user, or undefined if the login failed. Never rejects. */
   async submit(): Promise<User | undefined> {
     if (this.#isBusy) return undefined;

@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
-import { fault } from '../page/widgets.ts';
+import { fault, inputValueOf } from '../page/widgets.ts';
 
 /** Shown instead of all views until the user has logged in. */
 export function loginPanel(app: ConsoleState): TemplateResult {
@@ -12,9 +12,8 @@ export function loginPanel(app: ConsoleState): TemplateResult {
       .then(focusLogin)
       .catch(() => {});
   };
-  const take = (field: 'name' | 'password') => (event: InputEvent) => {
-    login[field] = (event.target as HTMLInputElement).value;
-  };
+  const take = (field: 'name' | 'password') => (event: InputEvent) =>
+    login.type(field, inputValueOf(event));
   return html`
     <section class="panel login" aria-label="Log in">
       <form @submit=${send}>

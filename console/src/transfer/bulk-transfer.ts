@@ -1,4 +1,4 @@
-import type { Client } from '@lockstep/client';
+import { AmbiguousError, type Client } from '@lockstep/client';
 import { pause, systemClock } from '@lockstep/client/internal';
 import {
   type Comparison,
@@ -11,7 +11,7 @@ import {
 import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
-import { bytesText, countOf, countText, failureText } from '../page/format.ts';
+import { bytesText, countOf, countText, failureText, isOutage } from '../page/format.ts';
 import { maskedText } from '../values/mask-secrets.ts';
 import {
   type BulkOperation,
@@ -27,6 +27,7 @@ import { withConsoleAdvice } from './remedies.ts';
 /** Values are kept in memory for only this many differences. */
 const shownMax = 200;
 const debounceMs = 250;
+const retryMs = 1_000;
 
 export interface Plan extends KeyPlan, Partial<ImportCheck> {
   readonly shown: readonly Difference[];
@@ -51,6 +52,8 @@ export class Transfer {
   #plan: Plan | undefined;
   #state: 'idle' | 'comparing' | 'writing' = 'idle';
   #fault: string | undefined;
+  /** The last write's error, until the user changes the input. */
+  #writeFailure: { readonly text: string; readonly isAmbiguous: boolean } | undefined;
   #hasMissingHistory = false;
   #hidesText = false;
   #stop = new AbortController();
@@ -69,7 +72,7 @@ export class Transfer {
       time: undefined,
       isPartial: false,
     };
-    this.compare();
+    this.#compare();
   }
 
   get choices(): TransferChoices {
@@ -98,7 +101,12 @@ export class Transfer {
   }
 
   get fault(): string | undefined {
-    return this.#fault;
+    return this.wasWritten ? undefined : (this.#writeFailure?.text ?? this.#fault);
+  }
+
+  /** True if a write got no response, but has left no differences. */
+  get wasWritten(): boolean {
+    return this.#writeFailure?.isAmbiguous === true && this.#plan?.changes.length === 0;
   }
 
   /** True if the history of some keys no longer reaches back to a selected restore time. */
@@ -121,8 +129,14 @@ export class Transfer {
 
   choose(choices: Partial<TransferChoices>): void {
     if (this.#state === 'writing') return this.#changed();
+    const { target } = this;
     this.#choices = { ...this.#choices, ...choices };
-    this.compare(debounceMs);
+    // The user agreed to deleting the keys of one folder only.
+    if (this.target !== target && this.#choices.others === 'delete')
+      this.#choices = { ...this.#choices, others: undefined };
+    this.#fault = undefined;
+    this.#writeFailure = undefined;
+    this.#compare(debounceMs);
   }
 
   /** Takes the text and the format from a file. Never rejects. */
@@ -134,35 +148,14 @@ export class Transfer {
         );
       }
       const text = textOfFile(new Uint8Array(await file.arrayBuffer()));
+      if (text.trim() === '') throw new Error('it is empty');
       this.#hidesText = maskedText(text).secrets.length > 0;
       this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
     } catch (error) {
       this.#stop.abort();
+      this.#writeFailure = undefined;
       this.#end(undefined, `Could not read ${file.name}. ${failureText(error)}`);
     }
-  }
-
-  /** Recomputes the plan after a delay. @param fault an error to keep showing. */
-  compare(afterMs = 0, fault?: string): void {
-    this.#stop.abort();
-    this.#stop = new AbortController();
-    const { signal } = this.#stop;
-    this.#state = 'comparing';
-    this.#fault = fault;
-    this.#changed();
-    pause(systemClock, afterMs, signal)
-      .then(() => this.#newPlan(signal))
-      .then(
-        (plan) => signal.aborted || this.#end(plan, fault),
-        (error: unknown) => {
-          if (signal.aborted) return;
-          this.#hasMissingHistory ||= error instanceof ForgottenError;
-          this.#end(
-            undefined,
-            fault ?? failureText(withConsoleAdvice(error, this.job), 'read these keys'),
-          );
-        },
-      );
   }
 
   /**
@@ -172,6 +165,7 @@ export class Transfer {
     if (this.#plan === undefined || !this.canWrite) return undefined;
     const { changes, comparison } = this.#plan;
     this.#state = 'writing';
+    this.#writeFailure = undefined;
     this.#changed();
     const writing = new GuardedWrite(this.#client, this.#plan);
     try {
@@ -194,13 +188,35 @@ export class Transfer {
         count === 0
           ? ''
           : ` ${countText(count)} of ${countOf(changes.length, 'key')} had already been written.`;
-      this.compare(0, failureText(error, 'change these keys') + done);
+      const text = failureText(error, 'change these keys') + done;
+      this.#writeFailure = { text, isAmbiguous: error instanceof AmbiguousError };
+      this.#compare();
       return undefined;
     }
   }
 
   close(): void {
     this.#stop.abort();
+  }
+
+  /** Recomputes the plan after a delay, and keeps trying during an outage. */
+  #compare(afterMs = 0): void {
+    this.#stop.abort();
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    this.#state = 'comparing';
+    this.#changed();
+    pause(systemClock, afterMs, signal)
+      .then(() => this.#newPlan(signal))
+      .then(
+        (plan) => signal.aborted || this.#end(plan, undefined),
+        (error: unknown) => {
+          if (signal.aborted) return;
+          this.#hasMissingHistory ||= error instanceof ForgottenError;
+          this.#end(undefined, failureText(withConsoleAdvice(error, this.job), 'read these keys'));
+          if (isOutage(error)) this.#compare(retryMs);
+        },
+      );
   }
 
   #end(plan: Plan | undefined, fault: string | undefined): void {

@@ -77,7 +77,6 @@ export function showExport(app: ConsoleState, folder: string): void {
   app.showDialog({
     size: 'large',
     content: () => exportContent(app, exported),
-    close: () => exported.close(),
   });
 }
 
@@ -111,27 +110,35 @@ function transferContent(
   const { showsSecrets } = app.keys;
   const isDestructive =
     plan?.changes.some(({ type }) => type === 'delete') === true && job.kind !== 'rename';
-  const waiting =
-    job.kind === 'import'
-      ? 'Choose a file or paste its contents.'
-      : job.kind === 'restore'
-        ? 'Choose a time.'
-        : 'Enter the new name.';
   return html`
     <h2 id="dialog-title">${actionLabelOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
     ${job.kind === 'restore' && !job.exact ? timeFields(app, transfer, restorePoints) : job.kind === 'undo' ? nothing : fields(app, transfer, job)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
-      ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
+      ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' ? hintOf(transfer) : nothing}</p>`}
     </div>
     ${fault('dialog-fault', transfer.fault ?? objectionOf(plan))}
     <div class="bar">
-      <p id="summary" role="status">${state === 'comparing' ? 'Comparing…' : plan && summaryOf(plan)}</p>
+      <p id="summary" role="status">${state === 'comparing' ? 'Comparing…' : transfer.wasWritten ? 'The change has taken effect.' : plan && summaryOf(plan)}</p>
       <div class="actions">
-        <button ?disabled=${state === 'writing'} @click=${() => app.showDialog(undefined)}>Cancel</button>
+        <button ?disabled=${state === 'writing'} @click=${() => app.showDialog(undefined)}>${transfer.wasWritten ? 'Close' : 'Cancel'}</button>
         <button class=${isDestructive ? 'primary danger' : 'primary'} ?disabled=${!canWrite(app, transfer)}
           @click=${() => write(app, transfer)}>${state === 'writing' ? 'Writing…' : actionLabelOf(job)}</button>
       </div>
     </div>`;
+}
+
+/** Says what to do while there are no differences to show. */
+function hintOf({ job: { kind }, fault: failure }: Transfer): string {
+  if (kind === 'undo' || kind === 'revert')
+    return 'You can also go back with “Restore to a point in time” in the Folder menu.';
+  if (failure !== undefined) return '';
+  const next =
+    kind === 'import'
+      ? 'Choose a file or paste its contents.'
+      : kind === 'restore'
+        ? 'Choose a time.'
+        : 'Enter the new name.';
+  return `${next} You can review the changes here before anything is written.`;
 }
 
 function fields(
@@ -329,11 +336,19 @@ function followMove(app: ConsoleState, changes: Plan['changes']): void {
 function exportContent(app: ConsoleState, exported: Export): TemplateResult {
   const { folder, format, upcase, file } = exported;
   const set = (options: Partial<Pick<Export, 'format' | 'upcase' | 'showsSecrets'>>) =>
-    Object.assign(exported, options).update();
-  const isHidden = exported.secrets > 0 && !exported.showsSecrets && !app.keys.showsSecrets;
+    void Object.assign(exported, options).update();
+  const { dialog } = app;
+  const save = () =>
+    app.attempt(async () => {
+      const current = await exported.update();
+      if (current !== undefined) download(current);
+      else if (app.dialog !== dialog) throw new Error(`Nothing was downloaded. ${exported.fault}`);
+    });
+  const { secrets = 0 } = file ?? {};
+  const isHidden = secrets > 0 && !exported.showsSecrets && !app.keys.showsSecrets;
   const content = isHidden
     ? html`<div class="plan"><div class="empty">
-        <p>The file is hidden because it contains secrets in ${countOf(exported.secrets, 'value')}.</p>
+        <p>The file is hidden because it contains secrets in ${countOf(secrets, 'value')}.</p>
         <p>${toolButton('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
@@ -350,7 +365,7 @@ function exportContent(app: ConsoleState, exported: Export): TemplateResult {
       <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? ' (preview truncated)' : nothing}</p>
       <div class="actions">
         <button @click=${() => app.showDialog(undefined)}>Close</button>
-        <button class="primary" ?disabled=${file === undefined} @click=${() => file && download(file)}>${icon('export')}Download</button>
+        <button class="primary" ?disabled=${file === undefined && !exported.canRetry} @click=${save}>${icon('export')}Download</button>
       </div>
     </div>`;
 }

@@ -3,7 +3,7 @@ import { describedFolder } from '@lockstep/client/internal/protocol';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile, toEnvName } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';
-import { bytesOf, bytesText, failureText, nameText } from '../page/format.ts';
+import { bytesOf, bytesText, failureText, isOutage, nameText } from '../page/format.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
 import { withConsoleAdvice } from './remedies.ts';
 
@@ -13,6 +13,8 @@ export const fileBytesMax = 16 * 1024 * 1024;
 export interface ExportedFile {
   readonly name: string;
   readonly text: string;
+  /** The number of values that look like secrets, or contain one. */
+  readonly secrets: number;
   /** A sentence for each key or name that the format cannot hold. */
   readonly problems: readonly string[];
 }
@@ -25,61 +27,69 @@ export class Export {
   upcase = true;
   /** Whether the user has asked to see a file with secrets. */
   showsSecrets = false;
+  readonly #client: Client;
   readonly #changed: () => void;
-  readonly #stop = new AbortController();
-  readonly #values: Promise<ExportedFolder>;
+  #stop = new AbortController();
   #file: ExportedFile | undefined;
-  #fault: string | undefined;
-  #secrets = 0;
+  #error: unknown;
 
   constructor(client: Client, folder: string, changed: () => void) {
     this.folder = folder;
+    this.#client = client;
     this.#changed = changed;
-    this.#values = valuesIn(client, folder, this.#stop.signal, ({ wireKey, wireValue }) => {
-      if (maskedValue(bytesOf(wireValue), bytesOf(wireKey)).secrets.length > 0) this.#secrets++;
-    });
-    this.update();
+    void this.update();
   }
 
+  /** The file as of the last {@link update}, for the preview. */
   get file(): ExportedFile | undefined {
     return this.#file;
   }
 
-  /** The number of values in the file that look like secrets, or contain one. */
-  get secrets(): number {
-    return this.#secrets;
-  }
-
   get fault(): string | undefined {
-    return this.#fault;
+    return this.#error === undefined
+      ? undefined
+      : failureText(this.#error, 'read all keys in this folder');
   }
 
-  /** Regenerates the file after the options change. */
-  update(): void {
-    this.#render()
-      .catch((error: unknown) => {
-        this.#fault = failureText(error, 'read all keys in this folder');
-      })
-      .finally(this.#changed);
+  get canRetry(): boolean {
+    return isOutage(this.#error);
   }
 
-  close(): void {
+  /**
+   * Reads the folder again, and resolves with the file. Resolves with undefined after an error, or
+   * if a later call has taken over.
+   */
+  async update(): Promise<ExportedFile | undefined> {
     this.#stop.abort();
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    this.#changed();
+    const { file, error } = await this.#read(signal).then(
+      (file) => ({ file, error: undefined }),
+      (error: unknown) => ({ file: undefined, error }),
+    );
+    if (signal.aborted) return undefined;
+    this.#file = file;
+    this.#error = error;
+    this.#changed();
+    return file;
   }
 
-  async #render(): Promise<void> {
-    const { values, outer, typeDoubt } = await this.#values;
-    const { format, upcase } = this;
-    this.#file = undefined;
-    this.#fault = undefined;
+  async #read(signal: AbortSignal): Promise<ExportedFile> {
+    const { folder, format, upcase } = this;
+    let secrets = 0;
+    const count = ({ wireKey, wireValue }: KeyValue): void => {
+      if (maskedValue(bytesOf(wireValue), bytesOf(wireKey)).secrets.length > 0) secrets++;
+    };
+    const { values, outer, typeDoubt } = await valuesIn(this.#client, folder, signal, count);
     if (typeDoubt !== undefined && format !== 'env') throw new Error(typeDoubt);
-    const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
+    const name = `${folder.split('/').at(-2) || 'keys'}.${format}`;
     const explain = (error: Error): string => withConsoleAdvice(error).message;
     const options = { format, upcase, nested: true, outer, explain };
     const { files, problems } = renderedFile(name, values, options);
     const text = new TextDecoder().decode(files.get(name));
     const garbled = format === 'env' && upcase ? garbledNames(values) : [];
-    this.#file = { name, text, problems: [...problems, ...garbled] };
+    return { name, text, secrets, problems: [...problems, ...garbled] };
   }
 }
 
