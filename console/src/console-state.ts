@@ -118,7 +118,12 @@ export class ConsoleState {
       },
     });
     this.keys = new KeyBrowser(feed, changed);
-    this.leases = new LeasesModel(client, changed);
+    this.leases = new LeasesModel({
+      client,
+      user: this.currentUser,
+      changed,
+      query: () => (this.view === 'leases' ? this.#address : undefined),
+    });
     this.locks = new LocksModel({
       client,
       user: this.currentUser,
@@ -365,6 +370,7 @@ export class ConsoleState {
   #show(address: Address): void {
     const { view, folder, key, internal } = address;
     const isOtherView = view !== this.view;
+    const isOtherLease = view === 'leases' && address.name !== this.#address.name;
     this.#address = address;
     if (view === 'keys' && key !== this.#openKey?.key) {
       this.#newKey = undefined;
@@ -379,7 +385,7 @@ export class ConsoleState {
     this.#showFleet();
     if (this.#showsLocks) this.locks.open();
     this.#refreshReaders();
-    if (isOtherView || view === 'leases') this.#pollNow();
+    if (isOtherView || isOtherLease) this.#pollNow();
     this.changed();
   }
 
@@ -472,7 +478,7 @@ export class ConsoleState {
         this.#followFleetAndLocks();
         this.#followWithoutIndex().catch(() => {}); // The next poll tries again.
         this.changed();
-        if (this.view === 'leases') await this.leases.refresh(this.#address.name);
+        void this.leases.refresh();
         this.#refreshReaders();
         if (this.view === 'clients') await this.clients.refreshClients();
         await this.locks.refresh();

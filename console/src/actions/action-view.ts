@@ -1,9 +1,10 @@
 import type { ByteString } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
 import type { ConsoleState } from '../console-state.ts';
 import type { Dialog } from '../page/dialog.ts';
-import { bytesOf, failureText, nameText } from '../page/format.ts';
-import { clusterTag, fault, inputValueOf, readOnlyText } from '../page/widgets.ts';
+import { bytesOf, countText, failureText, nameText } from '../page/format.ts';
+import { clusterTag, fault, inputValueOf, readOnlyTag, readOnlyText } from '../page/widgets.ts';
 import { type Action, isSameConfirmation } from './action.ts';
 import { actionKey } from './action-log.ts';
 
@@ -14,10 +15,28 @@ export function actionButtons(
   kind = '',
 ): TemplateResult[] {
   return actions.map((action) => {
-    const mayWrite = action.key === undefined || app.currentUser.mayWrite(bytesOf(action.key));
+    const mayWrite = mayRun(app, action);
     return html`<button class=${kind} ?disabled=${!mayWrite} title=${mayWrite ? nameText(action.title) : readOnlyText}
       @click=${() => confirmAction(app, action)}>${action.label}…</button>`;
   });
+}
+
+/** Like {@link actionButtons}, but explains itself to a read-only user without a tooltip. */
+export function rowActions(app: ConsoleState, actions: readonly Action[]): unknown {
+  const isReadOnly = actions.length > 0 && !actions.some((action) => mayRun(app, action));
+  return isReadOnly ? readOnlyTag() : actionButtons(app, actions);
+}
+
+function mayRun({ currentUser }: ConsoleState, { key }: Action): boolean {
+  return key === undefined || currentUser.mayWrite(bytesOf(key));
+}
+
+function listView(items: readonly string[]): TemplateResult {
+  return html`
+    <details class="full-list">
+      <summary>Show all ${countText(items.length)}</summary>
+      <pre tabindex="0">${items.map(nameText).join('\n')}</pre>
+    </details>`;
 }
 
 export function confirmAction(app: ConsoleState, action: Action): void {
@@ -40,7 +59,7 @@ class ConfirmDialog implements Dialog {
   }
 
   content(): TemplateResult {
-    const { label, title, effects, risk, needsReason = false } = this.#action;
+    const { label, title, effects, fullList, risk, needsReason = false } = this.#action;
     const isRunning = this.#progress !== undefined;
     const submit = (event: Event) => {
       event.preventDefault();
@@ -53,6 +72,7 @@ class ConfirmDialog implements Dialog {
       <form @submit=${submit}>
         <h2 id="dialog-title">${nameText(title)}?${clusterTag()}</h2>
         <ul class="effects">${effects.map((text) => html`<li>${nameText(text)}</li>`)}</ul>
+        ${guard([fullList], () => fullList && listView(fullList))}
         ${risk === undefined ? nothing : html`<p class="notice">${nameText(risk)}</p>`}
         <p class="field">
           <label for="reason">Reason ${needsReason ? nothing : html`<span class="quiet">optional</span>`}</label>

@@ -8,6 +8,8 @@ export interface Action {
   readonly title: string;
   /** Sentences that say what will happen. */
   readonly effects: readonly string[];
+  /** Everything that the action affects, if `effects` names only some of it. */
+  readonly fullList?: readonly string[] | undefined;
   /** What can go wrong. */
   readonly risk?: string | undefined;
   readonly needsReason?: boolean;

@@ -2,11 +2,10 @@ import type { JobSchedule, JobStatus } from '@lockstep/election';
 import type { Observation, ObservedJob } from '@lockstep/election/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import { actionButtons } from '../actions/action-view.ts';
+import { rowActions } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import type { Listing } from '../locks/lock-search.ts';
+import type { LockListing } from '../locks/lock-search.ts';
 import { clientLink, emptyList, totalText, unreadText } from '../locks/locks-view.ts';
-import { searchBar } from '../locks/search-view.ts';
 import { absenceOf } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import {
@@ -18,6 +17,7 @@ import {
   nameText,
   secondsText,
 } from '../page/format.ts';
+import { searchBar } from '../page/search-view.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader } from '../page/widgets.ts';
 import { formatProblem, jobActions, problemsOf } from './job-actions.ts';
@@ -58,7 +58,7 @@ function isCronJob(one: Observation): boolean {
 
 function noJobNotice(
   { locks, currentUser, address: { name } }: ConsoleState,
-  { rows }: Listing,
+  { rows }: LockListing,
 ): TemplateResult | typeof nothing {
   if (name === undefined || rows.some((job) => job.name === name)) return nothing;
   const denied = `You are not allowed to read the job ${nameText(name)}.`;
@@ -97,7 +97,7 @@ function jobCells(app: ConsoleState, one: ObservedJob): TemplateResult {
       ${host(job)}
       ${standbys > 0 ? html`<span class="sub">${countOf(standbys, 'standby', 'standbys')}</span>` : nothing}
     </td>
-    <td class="end">${isShadowed ? nothing : actionButtons(app, jobActions(job))}</td>`;
+    <td class="end">${isShadowed ? nothing : rowActions(app, jobActions(job))}</td>`;
 }
 
 function scheduleText(schedule: JobSchedule): string {

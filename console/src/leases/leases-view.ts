@@ -1,33 +1,39 @@
+import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { confirmAction } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { countText, shortId } from '../page/format.ts';
+import { absenceOf, noneVisible } from '../login/absence.ts';
+import { countText, nameText, shortId } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
-import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
-import { readOnlyText, tableHeader, timeLeft } from '../page/widgets.ts';
-import { leasesShown, nameOfKey, type ShownLease } from './leases-model.ts';
+import type { Listing } from '../page/listing.ts';
+import { searchBar } from '../page/search-view.ts';
+import { fragmentOf, keyAddress } from '../page/url-fragment.ts';
+import { readOnlyTag, tableHeader, timeLeft } from '../page/widgets.ts';
+import { nameOfKey, type ShownLease } from './read-leases.ts';
 import { revokeAction } from './revoke-action.ts';
 
-const keysShown = 8;
+/** How many keys are listed. The chosen lease lists more. */
+const keysShown = { usual: 8, chosen: 1_000 };
 
 export function leasesPanel(app: ConsoleState): TemplateResult {
-  const { leases, total, fault: failure } = app.leases;
-  const { name: chosen } = app.address;
-  const more = total > leasesShown ? `, ${countText(total - leasesShown)} not shown` : '';
-  const isGone = chosen !== undefined && leases?.every(({ id }) => id !== chosen) === true;
+  const { fault, isPartial } = app.leases;
+  const listing = app.leases.list(app.address);
+  const firstStep = html`<p class="empty">No leases. To create one, open a session or run <code>lockstep lease grant</code>.</p>`;
   return html`
     <section class="panel wide" aria-label="Leases">
-      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? (failure === undefined ? 'Loading…' : '') : `${countText(total)} in use${more}`}</span></h2></div>
-      ${failure === undefined ? nothing : html`<p class="fault">${failure}</p>`}
-      ${isGone ? html`<p class="notice">Lease ${shortId(chosen)} has expired or was revoked.</p>` : nothing}
-      ${leases?.length === 0 ? html`<p class="empty">No leases. To create one, open a session or run <code>lockstep lease grant</code>.</p>` : nothing}
+      <div class="bar"><h2>Leases <span class="quiet">${totalText(app, listing)}</span></h2></div>
+      ${searchBar(app, 'leases', listing)}
+      ${listing && noLeaseNotice(app, listing)}
+      ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
+      ${isPartial ? html`<p class="quiet">Only the leases whose keys you have permission to read are listed.</p>` : nothing}
+      ${listing?.total === 0 ? absence<unknown>(app, firstStep, nothing) : nothing}
       ${
-        leases?.length
+        listing?.rows.length
           ? html`<table class="sheet leases" data-rows>
               ${tableHeader('Name', 'Keys', 'Time left')}
               ${repeat(
-                leases,
+                listing.rows,
                 ({ id }) => id,
                 (lease, at) => row(app, lease, at),
               )}
@@ -37,31 +43,64 @@ export function leasesPanel(app: ConsoleState): TemplateResult {
     </section>`;
 }
 
+function absence<Text>(app: ConsoleState, all: Text, limited: Text): Text | undefined {
+  const { fault, isPartial } = app.leases;
+  const searched = { prefixes: [emptyBytes], fault, isPartial };
+  return absenceOf(app.currentUser, searched, { all, some: limited, none: limited });
+}
+
+function totalText(
+  app: ConsoleState,
+  listing: Listing<ShownLease> | undefined,
+): string | undefined {
+  if (listing === undefined) return app.leases.fault === undefined ? 'Loading…' : '';
+  const total = `${countText(listing.total)} in use`;
+  return listing.total > 0 ? total : absence(app, total, noneVisible);
+}
+
+function noLeaseNotice(app: ConsoleState, { rows }: Listing<ShownLease>): unknown {
+  const { name: chosen } = app.address;
+  if (chosen === undefined || rows.some(({ id }) => id === chosen)) return nothing;
+  const isId = /^-?\d+$/.test(chosen);
+  const text = isId
+    ? absence(
+        app,
+        `Lease ${shortId(chosen)} has expired or was revoked.`,
+        `Lease ${shortId(chosen)} is not among those that you can view.`,
+      )
+    : `${nameText(chosen)} is not a lease ID.`;
+  return text === undefined ? nothing : html`<p class="notice">${text}</p>`;
+}
+
 function row(app: ConsoleState, lease: ShownLease, at: number): TemplateResult {
   const { id, name, keys } = lease;
-  const isChosen = app.address.name === id;
-  const mayWrite = keys?.every((key) => app.currentUser.mayWrite(key)) ?? false;
-  const ask = () => confirmAction(app, revokeAction(lease, keys ?? []));
+  const { address, currentUser } = app;
+  const isChosen = address.name === id;
+  const href = fragmentOf({ ...address, name: id });
+  const mayWrite =
+    currentUser.mayWriteSome(emptyBytes) && keys.every((key) => currentUser.mayWrite(key));
+  const revoke = html`<button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}"
+    @click=${() => confirmAction(app, revokeAction(lease))}>Revoke…</button>`;
   return html`
     <tbody class="lease" ?data-reveal=${isChosen}>
       <tr>
-        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}"><span class="full-name">${name}</span></a></th>
-        <td><p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
+        <th scope="row"><a class="name" href=${href} title="Lease ${id}"><span class="full-name">${name}</span></a></th>
+        <td><p class="keys-of">${keysOf(lease, isChosen, href)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
         <td>${timeLeft(lease)}</td>
-        <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} title=${mayWrite ? nothing : readOnlyText} @click=${ask}>Revoke…</button></td>
+        <td class="end">${mayWrite ? revoke : readOnlyTag()}</td>
       </tr>
     </tbody>`;
 }
 
-function keysOf({ id, keys }: ShownLease): unknown {
-  if (keys === undefined)
-    return html`<span class="quiet">has keys you do not have permission to read</span>`;
+function keysOf({ id, keys }: ShownLease, isChosen: boolean, href: string): unknown {
   if (keys.length === 0) return html`<span class="quiet">no keys</span>`;
   const links = keys
-    .slice(0, keysShown)
+    .slice(0, isChosen ? keysShown.chosen : keysShown.usual)
     .map(
       (key) =>
         html`<a href=${fragmentOf(keyAddress(key, true))} title=${keyText(key)}>${nameOfKey(key, id)}</a>`,
     );
-  return html`${links}${keys.length > keysShown ? html`<span class="quiet">${countText(keys.length - keysShown)} more</span>` : nothing}`;
+  if (links.length === keys.length) return links;
+  const more = `${countText(keys.length - links.length)} more`;
+  return html`${links}${isChosen ? html`<span class="quiet">${more}</span>` : html`<a href=${href}>${more}</a>`}`;
 }

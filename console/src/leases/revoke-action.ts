@@ -1,14 +1,15 @@
+import { jobOfKey } from '@lockstep/client/internal';
 import { type ByteString, textFromBytes } from '@lockstep/client/internal/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import type { Action } from '../actions/action.ts';
 import { bytesOf, countOf, countText } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
-import type { ShownLease } from './leases-model.ts';
+import type { ShownLease } from './read-leases.ts';
 
 const namesShown = 10;
 
 type Lease = Pick<ShownLease, 'id' | 'name'>;
-type Subject = 'lock' | 'election' | 'job' | 'key';
+type Subject = 'lock' | 'election' | 'job' | 'job record' | 'key';
 
 /** Something that is lost with a lease. */
 interface Loss {
@@ -20,12 +21,14 @@ const consequences: Readonly<Record<Subject, (count: number) => string>> = {
   lock: (count) => `Its client will lose, or stop waiting for, ${countOf(count, 'lock')}`,
   election: (count) => `Its client will drop out of ${countOf(count, 'election')}`,
   job: (count) => `Its client will lose its place in ${countOf(count, 'job')}`,
+  'job record': (count) =>
+    `The history of ${countOf(count, 'job')} will be deleted, including any failures`,
   key: (count) => `${countOf(count, 'key')} will be deleted`,
 };
 
 /** Returns the action that revokes a lease. It asks again if the lease has gained anything. */
-export function revokeAction(lease: Lease, keys: readonly ByteString[]): Action {
-  const losses = lossesOf(lease, keys);
+export function revokeAction(lease: ShownLease): Action {
+  const losses = lossesOf(lease, lease.keys);
   const known = new Set(losses.keys());
   const action = actionFor(lease, [...losses.values()]);
   return {
@@ -45,7 +48,10 @@ export function revokeAction(lease: Lease, keys: readonly ByteString[]): Action 
 
 function lossesOf({ id }: Lease, keys: readonly ByteString[]): ReadonlyMap<string, Loss> {
   const losses = keys.toSorted().map((key): Loss => {
-    const queue = queueOfEntry({ wireKey: textFromBytes(key) ?? '', lease: id });
+    const wireKey = textFromBytes(key) ?? '';
+    const job = wireKey.endsWith('.once/runs') ? jobOfKey(wireKey) : undefined;
+    if (job !== undefined) return { subject: 'job record', name: job };
+    const queue = queueOfEntry({ wireKey, lease: id });
     if (queue === undefined) return { subject: 'key', name: keyText(key) };
     const { name, kind } = queue;
     return { subject: kind === 'election' || kind === 'job' ? kind : 'lock', name };
@@ -64,7 +70,10 @@ function actionFor({ id, name }: Lease, losses: readonly Loss[]): Action {
     label: 'Revoke',
     title: `Revoke ${lease}`,
     effects: losses.length === 0 ? ['It has no keys.'] : effects,
-    risk: losses.some(({ subject }) => subject !== 'key')
+    fullList: groups.some(([, { length }]) => length > namesShown)
+      ? groups.flatMap(([subject, group]) => group.map((one) => `${subject} ${one.name}`))
+      : undefined,
+    risk: losses.some(({ subject }) => subject !== 'key' && subject !== 'job record')
       ? 'The next waiters will take over before this client has stopped, so both may be running at the same time. To release just one lock and notify its holder first, use the Locks page.'
       : undefined,
     deed: `revoked ${lease}${losses.length > 1 ? ` (${counts})` : ''}`,

@@ -1,17 +1,8 @@
 /** Selects the rows of the Locks and Jobs pages. */
 import type { Observation } from '@lockstep/election/internal';
-import type { Address } from '../page/url-fragment.ts';
+import { type Listing, matching, type Query, rowsMax } from '../page/listing.ts';
 
-export const rowsMax = 100;
-
-export type Query = Pick<Address, 'search' | 'name'>;
-
-export interface Listing {
-  readonly rows: readonly Observation[];
-  /** The number of matches, including those without a row. */
-  readonly matches: number;
-  readonly total: number;
-}
+export type LockListing = Listing<Observation>;
 
 /**
  * Lists the names that contain every word of the search, starting with those that need attention.
@@ -21,9 +12,8 @@ export function listingOf(
   all: readonly Observation[],
   troubled: ReadonlyMap<Observation, unknown>,
   { search, name: chosen }: Query,
-): Listing {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
-  const found = all.filter(({ name }) => words.every((word) => name.toLowerCase().includes(word)));
+): LockListing {
+  const found = matching(all, search, ({ name }) => name);
   const isUrgent = (one: Observation): boolean => troubled.has(one) || one.type === 'unreadable';
   const rank = (one: Observation): number =>
     isUrgent(one) ? 0 : one.kind !== 'job' && one.clients > 1 ? 1 : 2;

@@ -5,7 +5,8 @@ import type { Observation, Problem, QueueMonitor } from '@lockstep/election/inte
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { failureText } from '../page/format.ts';
-import { type Listing, listingOf, type Query } from './lock-search.ts';
+import type { Query } from '../page/listing.ts';
+import { type LockListing, listingOf } from './lock-search.ts';
 import { recipes } from './lock-state.ts';
 
 /** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
@@ -90,7 +91,7 @@ export class LocksModel {
     return this.#leases.get(id);
   }
 
-  list(which: 'locks' | 'jobs', query: Query): Listing | undefined {
+  list(which: 'locks' | 'jobs', query: Query): LockListing | undefined {
     const { checked } = this;
     return checked && listingOf(checked[which], checked.problems, query);
   }

@@ -2,7 +2,7 @@ import { bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
 import type { Observation, ObservedQueue, QueueClient } from '@lockstep/election/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import { actionButtons } from '../actions/action-view.ts';
+import { rowActions } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { absenceOf, noneVisible } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
@@ -14,12 +14,12 @@ import {
   nameText,
   secondsText,
 } from '../page/format.ts';
+import { searchBar } from '../page/search-view.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader, timeLeft } from '../page/widgets.ts';
 import { isHolder, releaseAction, releasing } from './lock-actions.ts';
-import type { Listing } from './lock-search.ts';
+import type { LockListing } from './lock-search.ts';
 import { clientText } from './lock-state.ts';
-import { searchBar } from './search-view.ts';
 
 /** How many waiters are listed. The chosen lock lists more. */
 const waitingShown = { usual: 8, chosen: 1_000 };
@@ -58,7 +58,7 @@ export function locksPanel(app: ConsoleState): TemplateResult {
 /** Returns the count in the heading of the Locks or the Jobs page. */
 export function totalText(
   { locks, currentUser }: ConsoleState,
-  listing: Listing | undefined,
+  listing: LockListing | undefined,
   state: string,
 ): string {
   if (listing === undefined) return locks.fault === undefined ? 'Loading…' : '';
@@ -79,7 +79,7 @@ export function emptyList({ currentUser, locks }: ConsoleState, content: Templat
 
 function noHolderNotice(
   { locks, currentUser, address: { name } }: ConsoleState,
-  { rows }: Listing,
+  { rows }: LockListing,
 ): TemplateResult | typeof nothing {
   if (name === undefined || rows.some((lock) => lock.name === name)) return nothing;
   if (locks.checked?.jobs.some((job) => job.name === name))
@@ -149,7 +149,7 @@ function holderCells(app: ConsoleState, name: string, one: QueueClient): Templat
     <td>${clientLink(one)}</td>
     <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')} ${blockedTag(app, one)}</td>
     <td>${lease && timeLeft(lease)}</td>
-    <td class="end">${isHolder(one) ? actionButtons(app, [releaseAction(name, one)]) : nothing}</td>`;
+    <td class="end">${isHolder(one) ? rowActions(app, [releaseAction(name, one)]) : nothing}</td>`;
 }
 
 function blockedTag(

@@ -9,6 +9,8 @@ export interface Searched {
   readonly prefixes: readonly ByteString[];
   /** Why the last read failed, if it did. */
   readonly fault: string | undefined;
+  /** True if a part of the read was denied, which the user's permissions may not have foretold. */
+  readonly isPartial?: boolean;
 }
 
 /**
@@ -19,11 +21,11 @@ export interface Searched {
  */
 export function absenceOf<Text>(
   user: CurrentUser,
-  { prefixes, fault }: Searched,
+  { prefixes, fault, isPartial = false }: Searched,
   texts: Readonly<Record<Access, Text>>,
 ): Text | undefined {
   const [access = 'all', other] = new Set(prefixes.map((prefix) => user.accessTo(prefix)));
   if (access === 'none' && other === undefined) return texts.none;
   if (fault !== undefined) return undefined;
-  return texts[other === undefined ? access : 'some'];
+  return texts[other === undefined && !isPartial ? access : 'some'];
 }

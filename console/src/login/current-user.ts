@@ -71,9 +71,7 @@ export class CurrentUser {
 
   /** Returns whether the user may read at least one key with a prefix, as far as is known. */
   mayReadSome(prefix: ByteString): boolean {
-    return (
-      this.#writable === undefined || intersectRanges(this.#readable, rangeOf(prefix)).length > 0
-    );
+    return this.#mayReadIn(rangeOf(prefix));
   }
 
   /** The permissions of a client certificate's user are unknown, which counts as `all`. */
@@ -90,6 +88,10 @@ export class CurrentUser {
     return folders.find((one) => this.mayWriteSome(one)) ?? folders[0];
   }
 
+  mayRead(key: ByteString): boolean {
+    return this.#mayReadIn({ from: key, to: keyAfter(key) });
+  }
+
   mayWrite(key: ByteString): boolean {
     return this.#mayWriteIn({ from: key, to: keyAfter(key) });
   }
@@ -97,6 +99,10 @@ export class CurrentUser {
   /** Returns whether the user may write at least one key with a prefix. */
   mayWriteSome(prefix: ByteString): boolean {
     return this.#mayWriteIn(rangeOf(prefix));
+  }
+
+  #mayReadIn(range: KeyRange): boolean {
+    return this.#writable === undefined || intersectRanges(this.#readable, range).length > 0;
   }
 
   #mayWriteIn(range: KeyRange): boolean {

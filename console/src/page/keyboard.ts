@@ -32,7 +32,7 @@ function isTyping(at: HTMLElement | undefined): boolean {
 }
 
 function focusSearch(app: ConsoleState): void {
-  if (app.view !== 'locks' && app.view !== 'jobs') {
+  if (app.view !== 'locks' && app.view !== 'jobs' && app.view !== 'leases') {
     // On narrow screens, an open key hides the list.
     if (isNarrow()) app.closeKey();
     else app.go(app.keys.address);

@@ -1,35 +1,39 @@
+/** The search of the Locks, Jobs and Leases pages. */
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countText } from '../page/format.ts';
-import { icon } from '../page/icons.ts';
-import { inputValueOf } from '../page/widgets.ts';
-
-import { type Listing, rowsMax } from './lock-search.ts';
+import { countText } from './format.ts';
+import { icon } from './icons.ts';
+import { type Listing, rowsMax } from './listing.ts';
+import { inputValueOf } from './widgets.ts';
 
 /** Renders the search field, and says what the table leaves out. */
 export function searchBar(
   app: ConsoleState,
-  subject: 'locks' | 'jobs',
-  listing: Listing | undefined,
+  subject: 'locks' | 'jobs' | 'leases',
+  listing: Listing<unknown> | undefined,
 ): TemplateResult | typeof nothing {
   const { search } = app.address;
   if (!listing?.total && search === '') return nothing;
   const typed = (event: Event) =>
     app.go({ ...app.address, name: undefined, search: inputValueOf(event) }, 'replace');
+  const [hint, order] =
+    subject === 'leases'
+      ? ['Search by name, key or ID', '']
+      : ['Search by name', ', problems first'];
   return html`
     <div class="lock-search">
       <div class="search" role="search">
         ${icon('search')}
-        <input id="search" type="search" placeholder="Search by name" aria-label="Search ${subject}" aria-keyshortcuts="/"
+        <input id="search" type="search" placeholder=${hint} aria-label="Search ${subject}" aria-keyshortcuts="/"
           maxlength="1000" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${live(search)} @input=${typed}>
       </div>
-      <p class="quiet" role="status">${listing && summaryOf(listing, search)}</p>
+      <p class="quiet" role="status">${listing && summaryOf(listing, search, order)}</p>
     </div>`;
 }
 
-function summaryOf({ matches }: Listing, search: string): string {
+function summaryOf({ matches }: Listing<unknown>, search: string, order: string): string {
   if (matches > rowsMax)
-    return `Showing ${rowsMax} of ${countText(matches)}, problems first. Search to find the others.`;
+    return `Showing ${rowsMax} of ${countText(matches)}${order}. Search to find the others.`;
   return search === '' ? '' : `${matches === 0 ? 'None' : countText(matches)} found.`;
 }
