@@ -6,9 +6,6 @@ import { countOf, secondsText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { clientText, recipes } from './lock-state.ts';
 
-/** The keys of the holders that this page has asked to stop, and is still waiting for. */
-export const releasing = new Set<string>();
-
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
   gone: 'had already given up the lock. Nothing was changed.',
   stopped: 'has stopped and released the lock.',
@@ -33,7 +30,7 @@ export function releaseAction(name: string, holder: LockHolder): Action {
       holder.process === undefined
         ? 'The holder is a third-party client or runs Lockstep 1.0, so it cannot be notified and will lose the lock immediately.'
         : 'The holder will be asked to stop, and has up to one lease TTL to do so.',
-      'The next waiter in the queue will then get the lock.',
+      successionText(holder),
     ],
     risk: 'If the holder does not stop, it may still be running when the next one starts.',
     key: holder.key,
@@ -45,14 +42,18 @@ export function releaseAction(name: string, holder: LockHolder): Action {
           `asked ${who} to release the lock ${name}`,
         );
       const { freeLock } = await recipes.load();
-      releasing.add(holder.key);
-      const outcome = await freeLock(client, holder, { by, onTold }).finally(() =>
-        releasing.delete(holder.key),
-      );
+      const outcome = await freeLock(client, holder, { by, onTold });
       const sentence = `${who} ${outcomes[outcome]}`;
       return outcome === 'gone' ? { nothingDone: sentence } : sentence;
     },
   };
+}
+
+function successionText(holder: LockHolder): string {
+  if ('weight' in holder) return 'Its permits will then go to the next waiters in the queue.';
+  return 'mode' in holder && holder.mode === 'read'
+    ? 'A waiting writer will get the lock once all readers have released it.'
+    : 'The next waiter in the queue will then get the lock.';
 }
 
 export function lockConcern(queue: ObservedQueue, { kind, since }: Problem): Concern {
@@ -81,8 +82,11 @@ export function lockConcern(queue: ObservedQueue, { kind, since }: Problem): Con
     };
   }
   const [only, other] = holders.filter(isHolder);
+  const asked = only?.freedBy === undefined ? '' : ` although ${only.freedBy} asked it to stop`;
   const who =
-    only && !other ? `${clientText(only)} holds it` : `It has ${countOf(holders.length, 'holder')}`;
+    only && !other
+      ? `${clientText(only)} holds it${asked}`
+      : `It has ${countOf(holders.length, 'holder')}`;
   return {
     level: 'warn',
     title: `Long wait for the lock ${name}`,

@@ -17,7 +17,7 @@ import {
 import { searchBar } from '../page/search-view.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader, timeLeft } from '../page/widgets.ts';
-import { isHolder, releaseAction, releasing } from './lock-actions.ts';
+import { isHolder, releaseAction } from './lock-actions.ts';
 import type { LockListing } from './lock-search.ts';
 import { clientText } from './lock-state.ts';
 
@@ -142,12 +142,15 @@ function holderCells(app: ConsoleState, name: string, one: QueueClient): Templat
   // Whether `since` is the time of acquisition. A lock records only when it was requested, and the
   // holder may have waited after that.
   const isExact = !isHolder(one) || 'weight' in one;
-  const tag = releasing.has(one.key)
-    ? html`<span class="tag warn">asked to stop</span>`
-    : html`<span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span>`;
+  const freedBy = isHolder(one) ? one.freedBy : undefined;
+  const tag =
+    freedBy !== undefined
+      ? html`<span class="tag warn">asked to stop</span>`
+      : html`<span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span>`;
   return html`
     <td>${clientLink(one)}</td>
-    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')} ${blockedTag(app, one)}</td>
+    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')} ${blockedTag(app, one)}
+      ${freedBy === undefined ? nothing : html`<span class="sub">Asked by ${nameText(freedBy)}. If it keeps the lock, release it again.</span>`}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? rowActions(app, [releaseAction(name, one)]) : nothing}</td>`;
 }
@@ -170,7 +173,7 @@ function waiterCells(
   const isLong = at === 0 && isStalled;
   return html`
     <td><span class="place-in-queue">${at + 1}</span>${clientLink(one)}</td>
-    <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${elapsedLabel(app, one, 'for')}</td>`;
+    <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting${'mode' in one ? ` to ${one.mode}` : nothing}</span> ${elapsedLabel(app, one, 'for')}</td>`;
 }
 
 /** Renders a holder's or waiter's name as a link to its queue entry. */

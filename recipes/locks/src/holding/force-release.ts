@@ -1,4 +1,4 @@
-import { type Client, compare, type KeyValue, op, pause } from '@lockstep/client';
+import { type Client, compare, op, pause } from '@lockstep/client';
 import {
   checkedClient,
   checkedOptions,
@@ -37,14 +37,6 @@ const optionRules: OptionRules<FreeOptions> = {
   onTold: rule.function,
 };
 
-/** The field in the value of an entry that tells its holder to stop. */
-const freedField = 'freedBy';
-
-export function freedBy(kv: Pick<KeyValue, 'wireValue'>): string | undefined {
-  const by = objectIn(kv)[freedField];
-  return typeof by === 'string' ? by : undefined;
-}
-
 /**
  * Forcibly releases a lock from the given holder, never from a later one. The holder is notified
  * first, which aborts its `lost` signal. The next waiter gets the lock when the holder releases it,
@@ -67,7 +59,7 @@ export async function freeLock(
       key,
       (now) =>
         now?.createRevision === token
-          ? JSON.stringify({ ...objectIn(now), [freedField]: by })
+          ? JSON.stringify({ ...objectIn(now), freedBy: by })
           : undefined,
       { signal },
     );

@@ -60,6 +60,8 @@ export interface LockHolder {
    * Unless a `maxMs` in that process has yet to run out, the process may hang.
    */
   readonly blocked?: { readonly since: Date; readonly isWithinMaxMs: boolean } | undefined;
+  /** Who has asked the holder to stop with `freeLock`, if anyone has. */
+  readonly freedBy?: string | undefined;
 }
 
 export interface LockQueue {
@@ -82,7 +84,8 @@ export function holderRecord(
 }
 
 export function holderOf(kv: KeyValue): LockHolder {
-  const { process, since } = objectIn(kv);
+  const fields = objectIn(kv);
+  const { process, since } = fields;
   return {
     key: kv.key,
     token: kv.createRevision,
@@ -90,7 +93,15 @@ export function holderOf(kv: KeyValue): LockHolder {
     ...descriptionIn(kv),
     ...(typeof process === 'string' ? { process } : {}),
     ...(typeof since === 'number' ? { since: new Date(since) } : {}),
+    ...releaseIn(fields),
   };
+}
+
+/** Reads the mark with which `freeLock` tells an entry's holder to stop. */
+export function releaseIn({
+  freedBy,
+}: Readonly<Record<string, unknown>>): Pick<LockHolder, 'freedBy'> {
+  return typeof freedBy === 'string' ? { freedBy } : {};
 }
 
 /** Returns a function that gives the `blocked` field for an entry, from the marks among `kvs`. */
