@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { ConsoleState } from '../console-state.ts';
 import { countOf } from '../page/format.ts';
-import { focus } from '../page/rendering.ts';
+import { focus, hasLeft } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
 import type { Conflict } from '../values/three-way-merge.ts';
 import { formLabels } from '../values/value-format.ts';
@@ -24,8 +24,9 @@ export function submitOnCtrlEnter(event: KeyboardEvent): void {
 export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): TemplateResult {
   const save = async (event: Event) => {
     event.preventDefault();
+    const element = event.currentTarget as HTMLElement;
     await open.save();
-    if (open.draft === undefined) focus('key-title');
+    if (open.draft === undefined && !hasLeft(element)) focus('key-title');
   };
   const cancel = () => {
     open.cancel();

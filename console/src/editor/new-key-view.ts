@@ -1,9 +1,9 @@
 import { bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
-import { focus } from '../page/rendering.ts';
+import { focus, hasLeft } from '../page/rendering.ts';
 import { fault, inputValueOf } from '../page/widgets.ts';
-import { formatPicker } from '../values/value-view.ts';
+import { formatPicker, typeTag } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import { lineBreakWarning } from './line-break-warning.ts';
 import type { NewKey } from './new-key.ts';
@@ -13,8 +13,10 @@ import { valueField } from './value-field.ts';
 export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
   const create = async (event: Event) => {
     event.preventDefault();
+    const element = event.currentTarget as HTMLElement;
     const created = await made.create();
     if (created === undefined) return;
+    if (app.view === 'keys' && hasLeft(element)) return app.go({ ...app.address, key: created });
     app.closeKey();
     app.go(app.keys.keyAddress(created));
     focus('key-title');
@@ -27,6 +29,8 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
   const { text, form } = made;
   const key = bytesFromText(made.key) ?? emptyBytes;
   const validation = app.schemaCheck.validate({ key, text, form });
+  const isTyped = text !== '' && (form === 'text' || form === 'json');
+  const type = isTyped ? app.types.of({ wireKey: made.key, wireValue: text }) : undefined;
   const edited = (typed: string): void => made.type({ text: typed });
   const refusal = made.valueFault ?? made.fault;
   const verdict = refusal === undefined ? validation : undefined;
@@ -42,6 +46,7 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
         ${fault('new-key-fault', made.keyFault)}
         <div class="bar">
           <h3>Value</h3>
+          ${typeTag(type)}
           ${formatPicker('new-form', form, (chosenForm) => made.type({ chosenForm }))}
         </div>
         ${valueField('new-value', { text, isJson: form === 'json', isReadOnly: made.isBusy, label: 'Value', edited })}

@@ -7,7 +7,7 @@ import { countOf } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { keyName } from '../page/key-name.ts';
 import { keyText } from '../page/key-text.ts';
-import { folderOf, fragmentOf, keyAddress } from '../page/url-fragment.ts';
+import { commonFolder, folderOf, fragmentOf, keyAddress } from '../page/url-fragment.ts';
 import { checkbox, writeInfo } from '../page/widgets.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
 import type { LoggedEvent, Revision } from './event-log.ts';
@@ -80,8 +80,14 @@ function row(app: ConsoleState, events: Revision, at: number): TemplateResult {
     </li>`;
 }
 
-function keyCount({ recent }: ConsoleState, events: Revision): string {
-  return `${events.length}${recent.isPartial(events[0].modRevision) ? ' or more' : ''} keys`;
+function keyCount({ recent, address }: ConsoleState, events: Revision): string {
+  const [{ key, modRevision }] = events;
+  if (!recent.isPartial(modRevision)) return `${events.length} keys`;
+  const folder = commonFolder(
+    key,
+    events.map((one) => one.key),
+  );
+  return `${events.length} or more keys${folder === address.folder ? '' : ` in ${keyText(folder)}`}`;
 }
 
 function keyList(app: ConsoleState, events: Revision): TemplateResult {

@@ -23,11 +23,14 @@ export function jobActions(job: JobStatus): Action[] {
 }
 
 function runNow({ name, leader, lastRun }: JobStatus): Action {
+  const retried = lastRun?.retryAt && lastRun.number;
   return {
     label: 'Run now',
     title: `Run the job ${name} now`,
     effects: [
-      `${leader && clientText(leader)} will start a run, unless one is already in progress and does not finish within 10 s.`,
+      retried
+        ? `${leader && clientText(leader)} will retry run ${retried} now, which uses up one of its retries.`
+        : `${leader && clientText(leader)} will start a run, unless one is already in progress and does not finish within 10 s.`,
       'The schedule does not change, and a paused job stays paused.',
       // Mention an earlier manual run, because two operators may respond to the same alert.
       ...(lastRun?.isRequested
@@ -38,7 +41,7 @@ function runNow({ name, leader, lastRun }: JobStatus): Action {
     deed: `started a run of the job ${name}`,
     async run({ client }) {
       const { number } = await (await recipes.load()).runJobNow(client, name);
-      return `Run ${number} of ${name} has started.`;
+      return `Run ${number} of ${name} ${number === retried ? 'is being retried' : 'has started'}.`;
     },
   };
 }

@@ -25,8 +25,12 @@ export function formatDuration(ms: number): string {
 }
 
 /** Shows the last results of a job, newest first. */
-export function historyView(app: ConsoleState, { name, history }: JobStatus): TemplateResult {
-  if (history === undefined) return html`<span class="quiet">No results yet.</span>`;
+export function historyView(
+  app: ConsoleState,
+  { name, history, lastRun }: JobStatus,
+): TemplateResult {
+  if (history === undefined)
+    return html`<span class="quiet">${lastRun?.retryAt ? `Run ${lastRun.number} will be listed once it succeeds or has no retries left.` : 'No results yet.'}</span>`;
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return html`
     <span class="sub">Recent results, shown in your time zone (${timeZone})</span>

@@ -22,8 +22,10 @@ export class KeyBrowser {
   readonly feed: KeyLoader;
   /** The folders whose subfolders the tree shows. */
   readonly expanded = new Set<ByteString>();
-  /** The row selected with the keyboard, and its last position. */
+  /** The selected row, and its last position. */
   #active: { readonly id: string; at: number } | undefined;
+  /** True if the row was selected with a click, after which Space scrolls as on any page. */
+  wasClicked = false;
   /** How far the table is scrolled, in pixels. */
   scrollTop = 0;
   readonly layout = new RowLayout(() => (isNarrow() ? 60 : 40));
@@ -68,6 +70,7 @@ export class KeyBrowser {
   set active(at: number) {
     const row = at < 0 ? undefined : this.listing.rows[at];
     this.#active = row && { id: idOf(row), at };
+    this.wasClicked = false;
   }
 
   get showsSecrets(): boolean {

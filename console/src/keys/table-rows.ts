@@ -90,7 +90,7 @@ export function flatContentOf(
 
 /**
  * Words that must all occur in a key or its value, in any order and case. `*` separates words, as a
- * space does.
+ * space does, and `db.host` also finds `db/host`.
  */
 export class Search {
   readonly #words: readonly RegExp[];
@@ -100,7 +100,8 @@ export class Search {
     const words = text
       .split(/[\s*]+/)
       .filter((word) => word !== '')
-      .map((word) => word.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
+      .map((word) => word.replace(/[.+?^${}()|[\]\\]/g, '\\$&'))
+      .map((word) => word.replace(/(?<=\w)\\\.(?=\w)/g, '[./]'));
     this.#words = words.map((word) => new RegExp(word, 'i'));
     // Don't highlight single letters, which would match all over the page.
     const longestFirst = words

@@ -99,6 +99,7 @@ function tableRow(app: ConsoleState, row: Row, at: number): TemplateResult {
     : currentUser.mayWrite(row.key);
   const choose = () => {
     keys.active = at;
+    keys.wasClicked = true;
   };
   return html`
     <div id="row-${at}" class="row ${kinds}" role="row" aria-rowindex=${at + 2} data-index=${at}
@@ -182,7 +183,7 @@ function onKey(event: KeyboardEvent, app: ConsoleState): void {
   if (step !== undefined) selectRow(keys, box, keys.active + step);
   else if (event.key === 'Enter' || event.key === 'ArrowRight') {
     if (row !== undefined) openRow(app, row);
-  } else if (event.key === ' ') {
+  } else if (event.key === ' ' && !keys.wasClicked) {
     if (row !== undefined && !isFolder(row) && hasToggle(row.kv, app.types.of(row.kv)))
       app.writer.flip(row.kv);
   } else if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && folder !== '') {

@@ -34,6 +34,12 @@ export function focus(id: string): void {
   document.getElementById(id)?.focus();
 }
 
+/** Returns whether the user has moved the focus out of a form, such as during a slow write. */
+export function hasLeft(form: HTMLElement): boolean {
+  const { activeElement, body } = document;
+  return activeElement !== body && !form.contains(activeElement);
+}
+
 /**
  * Returns whether the narrow-screen layout is active. The breakpoint must match the style sheets.
  */

@@ -62,6 +62,13 @@ export function parentOf(folder: ByteString): ByteString {
   return folderOf(folder.slice(0, -1) as ByteString);
 }
 
+/** Returns the innermost folder that contains a key and all the others. */
+export function commonFolder(key: ByteString, others: Iterable<ByteString>): ByteString {
+  let folder = folderOf(key);
+  for (const one of others) while (!one.startsWith(folder)) folder = parentOf(folder);
+  return folder;
+}
+
 /** Returns `a/` and `a/b/` for `a/b/`. */
 export function pathTo(folder: ByteString): ByteString[] {
   return [...folder.matchAll(/\//g)].map(({ index }) => folder.slice(0, index + 1) as ByteString);

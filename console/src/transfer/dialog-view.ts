@@ -20,7 +20,7 @@ import { countOf, countText, failureText, formatTime } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { fullName, keyName } from '../page/key-name.ts';
 import { decodedKeyText } from '../page/key-text.ts';
-import { parentOf } from '../page/url-fragment.ts';
+import { commonFolder, parentOf } from '../page/url-fragment.ts';
 import {
   checkbox,
   clusterTag,
@@ -36,7 +36,7 @@ import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
 import { deleteOthersLabel, upcaseLabel } from './remedies.ts';
 import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
-import { commonFolder, scopeOfChange } from './undo-scope.ts';
+import { scopeOfChange } from './undo-scope.ts';
 
 export { mayChangeTypes } from './bulk-comparisons.ts';
 

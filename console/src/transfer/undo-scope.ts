@@ -9,7 +9,7 @@ import { cursorAt } from '../history/history-cursor.ts';
 import { isInternal } from '../keys/key-index.ts';
 import { type KeyRange, keyAfter, selectorOf } from '../keys/key-range.ts';
 import { bytesOf } from '../page/format.ts';
-import { folderOf, parentOf } from '../page/url-fragment.ts';
+import { commonFolder } from '../page/url-fragment.ts';
 
 /**
  * Returns the single key that a revision changed, or the innermost folder that contains all of its
@@ -43,11 +43,4 @@ export async function scopeOfChange(
   }
   const exact = keys.size === 1 && describedFolder(key) === undefined;
   return { from: textFromBytes(exact ? key : commonFolder(key, keys)) ?? '', exact };
-}
-
-/** Returns the innermost folder that contains a key and all the others. */
-export function commonFolder(key: ByteString, others: Iterable<ByteString>): ByteString {
-  let folder = folderOf(key);
-  for (const one of others) while (!one.startsWith(folder)) folder = parentOf(folder);
-  return folder;
 }

@@ -18,6 +18,12 @@ const secretName = new RegExp(
 );
 const nonSecretValue = /^(?:true|false|on|off|null|""|''|)$/;
 
+/** A limit such as `max_tokens = 4096` is no secret. */
+function isSecretValue(name: string, value: string): boolean {
+  const isTokenCount = /^\d{1,7},?$/.test(value) && /[\w.-]tokens[\s"':=]*$/i.test(name.slice(-40));
+  return !isTokenCount && !nonSecretValue.test(value);
+}
+
 const jsonString = String.raw`"(?:[^"\\]|\\.)*"`;
 
 /** Matches an object or array of JSON with up to this many levels. */
@@ -82,11 +88,11 @@ export interface Masked {
 
 /** Replaces the secrets in a text with dots. @param key the key that has the text as its value. */
 export function maskedText(text: string, key = ''): Masked {
-  if (isSecretName(key) && !nonSecretValue.test(text)) return { text: dots, secrets: [text] };
+  if (isSecretName(key) && isSecretValue(key, text)) return { text: dots, secrets: [text] };
   const secrets: string[] = [];
   const hide = (whole: string, lead: string): string => {
     const secret = whole.slice(lead.length);
-    if (secret === dots || nonSecretValue.test(secret)) return whole;
+    if (secret === dots || !isSecretValue(lead, secret)) return whole;
     secrets.push(secret);
     return lead + dots;
   };
