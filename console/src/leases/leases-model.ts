@@ -7,8 +7,6 @@ import { type Listing, matching, type Query, rowsMax } from '../page/listing.ts'
 import { LeaseReader, type ReadLease, type ShownLease } from './read-leases.ts';
 
 const concurrency = 200;
-/** Each lease takes a request, so a read of all is followed by a rest this many times as long. */
-const restFactor = 10;
 
 export interface LeasesModelOptions {
   readonly client: Client;
@@ -90,7 +88,8 @@ export class LeasesModel {
       if (this.#options.query() === undefined) return false;
       await Promise.all(wanted.slice(at, at + concurrency).map(read));
     }
-    if (isAllDue) this.#allDueAt = began + restFactor * (performance.now() - began);
+    // Each lease takes a request, so rest for as long as it took to read them all.
+    if (isAllDue) this.#allDueAt = began + 2 * (performance.now() - began);
     return true;
   }
 

@@ -70,3 +70,16 @@ test("an application's key is masked, but keys that identify data are not", () =
   const laravelKey = `base64:${'A'.repeat(43)}=`;
   assert.equal(maskedText(laravelKey, 'APP_PREVIOUS_KEYS').text, `base64:${dots}`);
 });
+
+test('a number of tokens is not masked, but a numeric token is', () => {
+  assert.equal(maskedText('4096', 'llm/max_tokens').text, '4096');
+  for (const text of ['{"maxTokens": 4096}', 'max_tokens: 4096', 'MAX_TOKENS=4096'])
+    assert.equal(maskedText(text).text, text);
+  for (const [text, key] of [
+    ['123456', 'otp_token'],
+    ['123456', 'tokens/ada'],
+    ['abc', 'api_tokens'],
+    ['1234567890123456', 'api_tokens'],
+  ])
+    assert.equal(maskedText(text, key).text, dots, key);
+});

@@ -3,7 +3,12 @@
  * costly browser UI.
  */
 import { existsSync } from 'node:fs';
-import { type BrowserContext, chromium, type Page } from 'playwright-core';
+import {
+  type BrowserContext,
+  type BrowserContextOptions,
+  chromium,
+  type Page,
+} from 'playwright-core';
 import { temporaryDirectory } from './processes.ts';
 
 export const browserPath = '/usr/bin/chromium-headless-shell';
@@ -13,8 +18,12 @@ export const noBrowser = existsSync(browserPath)
   ? false
   : `${browserPath} is missing; install Debian's package chromium-headless-shell`;
 
-export function openBrowser(flags: readonly string[] = []): Promise<BrowserContext> {
+export function openBrowser(
+  flags: readonly string[] = [],
+  options: BrowserContextOptions = {},
+): Promise<BrowserContext> {
   return chromium.launchPersistentContext(temporaryDirectory(), {
+    ...options,
     executablePath: browserPath,
     headless: true,
     chromiumSandbox: false,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, op } from '@lockstep/client';
@@ -12,6 +12,7 @@ import {
   button,
   ConsoleSuite,
   confirm,
+  downloaded,
   editor,
   inFolderMenu,
   keyPanel,
@@ -636,10 +637,6 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await shows(page.locator('.plan'), [`DB_PORT=5432 DB_VERSION=1.10 HOSTS='["a","b"]'`]);
     await page.getByText('YAML', { exact: true }).click();
     await shows(page.locator('#summary'), ['page.yaml']);
-    const [download] = await Promise.all([
-      page.waitForEvent('download'),
-      button(page, 'Download').click(),
-    ]);
-    assert.equal(await readFile(await download.path(), 'utf8'), yaml);
+    assert.equal(await downloaded(page), yaml);
   });
 });

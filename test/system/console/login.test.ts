@@ -123,9 +123,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await root.put('secret/a', 'x', { lease: id });
     await page.getByRole('link', { name: 'Locks', exact: true }).click();
     await page.getByRole('link', { name: 'Leases' }).click();
-    await page.getByText('has keys you do not have permission to read').waitFor();
-    const revoke = page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` });
-    assert.equal(await revoke.isDisabled(), true);
+    await shows(page.locator('main h2'), ['Leases none visible to you']);
     await page.getByRole('link', { name: 'Fleet' }).click();
     await page.getByText(/You are not allowed to read the fleet's records/).waitFor();
     await root.leases.revoke(id);

@@ -7,6 +7,7 @@ import {
   ConsoleSuite,
   editor,
   replaceText,
+  row,
   shows,
   textIn,
 } from '../support/console-page.ts';
@@ -143,13 +144,45 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     await shows(page.locator('#value'), ['first']);
   });
 
+  test('a slow write leaves the focus and the text in the search field', async (t) => {
+    await suite.put({ 'busy/a': 'old' });
+    const page = await suite.open(t, 'keys/busy/a');
+    const searchDuring = async (outcome: string) => {
+      const release = await delayWrites(page, false);
+      await page.keyboard.press('Control+Enter');
+      await page.getByRole('searchbox').pressSequentially('log');
+      await release();
+      await page.getByText(outcome).waitFor();
+      await page.keyboard.type('_level');
+      assert.equal(await page.getByRole('searchbox').inputValue(), 'log_level');
+      await page.getByRole('searchbox').clear();
+    };
+    await button(page, 'Edit').click();
+    await replaceText(page, 'new');
+    await searchDuring('busy/a was saved.');
+    await button(page, 'New key').click();
+    await page.locator('#new-key').fill('busy/b');
+    await replaceText(page, 'new', 'new-value');
+    await searchDuring('busy/b was created.');
+  });
+
+  test('Space flips a boolean that was selected with the keyboard, but not with a click', async (t) => {
+    await suite.put({ 'space/a': 'true', 'space/b': 'true' });
+    const page = await suite.open(t, 'keys/space/');
+    await page.getByRole('switch', { name: 'space/b' }).waitFor();
+    await row(page, 'a').click();
+    for (const key of ['Space', 'ArrowDown', 'Space']) await page.keyboard.press(key);
+    await page.getByText('space/b is now false.').waitFor();
+    assert.deepEqual(await suite.values('space/'), { a: 'true', b: 'false' });
+  });
+
   test('a save that is applied after its timeout is no conflict, and later typing is kept', async (t) => {
     await suite.put({ 'late/a': 'old' });
     const page = await suite.open(t, 'keys/late/a');
     const saveLate = async (meanwhile: string) => {
       const release = await delayWrites(page, true);
       await editor(page).press('Control+Enter');
-      await shows(page.locator('#draft-fault'), [/no response/i]);
+      await shows(page.locator('#draft-fault'), [/^The cluster did not confirm the change/]);
       await page.keyboard.type(meanwhile);
       await release();
     };

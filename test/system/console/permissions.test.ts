@@ -69,7 +69,49 @@ describe('what the console claims without access', { skip: noBrowser }, () => {
       /^Jobs You are not allowed to read any locks or jobs[^.]*\.$/,
     ]);
     await page.evaluate("location.hash = 'leases'");
-    await page.locator('.lease button[title^="Read-only"]:disabled').first().waitFor();
+    await shows(page.locator('main'), [/^Leases none visible to you Only the leases [^.]*\.$/]);
+  });
+
+  test('says nothing about an unreadable folder, and lists only readable leases', async (t) => {
+    const auth = new Auth(root);
+    await auth.addRole('viewers');
+    await auth.grantPermission('viewers', 'read', { prefix: 'app/' });
+    await auth.grantPermission('viewers', 'read', { prefix: 'shared/open/' });
+    await auth.addUser('viewer', 'secret');
+    await auth.grantRole('viewer', 'viewers');
+    for (const key of ['secret/payroll', 'shared/payroll']) await root.put(key, '1');
+    const page = await openAs(t, 'viewer', '');
+    const [denied, limited] = [
+      /^You do not have permission to read this folder/,
+      /that you can read/,
+    ];
+    for (const [fragment, ...texts] of [
+      ['keys/secret/', denied, denied],
+      ['keys/secret/?search=payroll', denied, denied],
+      ['events/secret/', denied],
+      ['keys/shared/', limited, limited],
+      ['keys/shared/?search=payroll', limited, limited],
+      ['keys?search=payroll', limited, limited],
+      ['keys/app/', /^This folder is empty/, /^No changes yet/],
+      ['keys/app/?search=payroll', /^No key or value in this folder/, /^No changes yet/],
+    ]) {
+      await page.evaluate(`location.hash = '${fragment}'`);
+      await shows(page.locator('main .empty, main .fault'), texts);
+    }
+
+    const ids = [];
+    for (const keys of [[], ['secret/a'], ['app/a', 'secret/b'], ['app/b']]) {
+      const { id } = await root.leases.grant({ ttl: 600 });
+      t.after(() => root.leases.revoke(id));
+      ids.push(id);
+      for (const key of keys) await root.put(key, '1', { lease: id });
+    }
+    await page.evaluate(`location.hash = 'leases/${ids[1]}'`);
+    await shows(page.locator('.lease :is(th, .end)'), ['app/b', 'read-only']);
+    await shows(page.locator('main :is(h2, .notice)'), [
+      'Leases 1 in use',
+      /not among those that you can view/,
+    ]);
   });
 
   test('completes a forced release after a logout', async (t) => {

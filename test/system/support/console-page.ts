@@ -1,6 +1,7 @@
 /** A member and a browser for the tests of the console. */
 
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { after, before, type TestContext } from 'node:test';
 import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
@@ -169,6 +170,15 @@ export async function importText(page: Page, json: string): Promise<void> {
   await button(page, 'Import').click();
   await page.getByLabel('File contents').fill(json);
   await confirm(page, 'Import');
+}
+
+/** Selects Download in the Export dialog, and returns the file's text. */
+export async function downloaded(page: Page): Promise<string> {
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    button(page, 'Download').click(),
+  ]);
+  return readFile(await download.path(), 'utf8');
 }
 
 export async function logIn(page: Page, name: string, password: string): Promise<void> {
