@@ -51,6 +51,10 @@ export class AppHost implements Host {
     };
   }
 
+  async nextVersion(): Promise<{ readonly target: string }> {
+    return { target: this.#wanted };
+  }
+
   /**
    * Tells the proxy to send no requests, and waits for the open connections, as `--serves` does.
    */

@@ -7,11 +7,23 @@ export interface Pace {
   readonly soakMs: number;
   /** The time after a boot within which the checks must pass. */
   readonly verifyWithinMs: number;
+  /** How long the first host tests an update before the others follow. */
+  readonly canaryForMs: number;
 }
 
-export const usualPace: Pace = { offMs: 3_000, soakMs: 1_500, verifyWithinMs: 6_000 };
+export const usualPace: Pace = {
+  offMs: 3_000,
+  soakMs: 1_500,
+  verifyWithinMs: 6_000,
+  canaryForMs: 5_000,
+};
 /** Shorter waits, for tests. */
-export const quickPace: Pace = { offMs: 700, soakMs: 500, verifyWithinMs: 4_000 };
+export const quickPace: Pace = {
+  offMs: 700,
+  soakMs: 500,
+  verifyWithinMs: 4_000,
+  canaryForMs: 2_000,
+};
 
 export interface DemoGroup {
   readonly name: string;
@@ -31,21 +43,19 @@ export const groups: readonly DemoGroup[] = [
 
 export const fleetLimit = 2;
 
-/**
- * Returns a policy in which the first failure halts the group's rollout. With {@link fleetPolicy},
- * it also blocks the version in all groups.
- */
+/** As after `lockstep reboot init`, each group is its own canary, but for seconds, not an hour. */
 export function groupPolicy(
-  { limit, hosts }: DemoGroup,
-  pace: Pace,
+  { name, limit, hosts }: DemoGroup,
+  { soakMs, canaryForMs }: Pace,
   limited: boolean,
 ): GroupPolicy {
-  const count = limited ? limit : hosts.length;
-  return { limit: { count }, soakMs: pace.soakMs, breakAfter: 1 };
+  return limited
+    ? { limit: { count: limit }, soakMs, canary: name, canaryForMs }
+    : { limit: { count: hosts.length }, soakMs };
 }
 
 export function fleetPolicy(limited: boolean): FleetPolicy {
-  return { breakAfter: 1, ...(limited ? { limit: { count: fleetLimit } } : {}) };
+  return limited ? { limit: { count: fleetLimit } } : {};
 }
 
 /** Returns the Debian kernel that the hosts run after this many updates. */

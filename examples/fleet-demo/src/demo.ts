@@ -45,12 +45,8 @@ export class Demo {
   readonly #client: Client;
   readonly #operator: Operator;
   readonly #loads: Load[] = [];
-  /**
-   * The version that breaks the app, and which boot into it, counted across the fleet, is the
-   * broken one.
-   */
-  #bad: { readonly version: string; readonly at: number } | undefined;
-  #badBoots = 0;
+  /** The version that breaks the app. */
+  #badVersion: string | undefined;
 
   private constructor(options: DemoOptions, store: Store) {
     this.#options = options;
@@ -104,14 +100,18 @@ export class Demo {
     return [...this.groups.values()].flatMap(({ machines }) => machines);
   }
 
+  /** The machines know this better than the fleet's status, which an operator can override. */
+  get brokenMachines(): readonly Machine[] {
+    return this.machines.filter(({ boot }) => boot?.isBroken);
+  }
+
   get areAllInRotation(): boolean {
     return this.#all(({ proxy }) => proxy.areAllInRotation);
   }
 
-  /** Publishes an update. A bad update breaks the app on the second host that boots into it. */
+  /** Publishes an update. A bad update breaks the app on every host that boots into it. */
   async publish(version: string, isBad: boolean): Promise<void> {
-    this.#bad = isBad ? { version, at: 2 } : undefined;
-    this.#badBoots = 0;
+    this.#badVersion = isBad ? version : undefined;
     for (const { proxy, outages } of this.groups.values()) {
       proxy.reset();
       outages.reset();
@@ -119,12 +119,10 @@ export class Demo {
     await this.#client.put(updateKey, version);
   }
 
-  /** Makes the app work on the hosts on which the bad update has broken it. */
-  async repair(): Promise<void> {
-    this.#bad = undefined;
-    const { hosts } = await this.#operator.status();
-    const failed = hosts.filter(({ state }) => state === 'failed').map(({ id }) => id);
-    for (const machine of this.machines) if (failed.includes(machine.name)) machine.restart();
+  /** Rolls back the hosts that the bad update has broken, and keeps it from breaking any more. */
+  repair(): void {
+    this.#badVersion = undefined;
+    for (const machine of this.brokenMachines) machine.rollBack();
   }
 
   /**
@@ -133,7 +131,7 @@ export class Demo {
    */
   async hurry({ hosts }: FleetStatus): Promise<void> {
     for (const { id, whyNot = [] } of hosts) {
-      if (whyNot.some(({ kind }) => kind === 'later'))
+      if (whyNot.some(({ kind, until }) => kind === 'later' && until !== undefined))
         await this.#operator.now(id, 'it was repaired');
     }
   }
@@ -165,7 +163,7 @@ export class Demo {
       group: group.name,
       endpoints: this.store.endpoints,
       pace: this.#options.pace,
-      works: (version: string) => this.#works(version),
+      works: (version: string) => version !== this.#badVersion,
       events: {
         up: (ports: Ports) => {
           outages.set(name, false);
@@ -175,12 +173,6 @@ export class Demo {
       },
     };
     return new Machine(options, firstVersion);
-  }
-
-  #works(version: string): boolean {
-    if (version !== this.#bad?.version) return true;
-    this.#badBoots++;
-    return this.#badBoots !== this.#bad.at;
   }
 
   #all(condition: (group: GroupParts) => boolean): boolean {

@@ -23,6 +23,7 @@ export interface Boot {
   readonly id: string;
   readonly pid: number;
   readonly version: string;
+  readonly isBroken: boolean;
 }
 
 const program = fileURLToPath(new URL('host.js', import.meta.url));
@@ -73,7 +74,7 @@ export class Machine {
       detached: true,
     });
     this.#child = child;
-    this.boots.push({ id, pid: child.pid ?? 0, version });
+    this.boots.push({ id, pid: child.pid ?? 0, version, isBroken: settings.isBroken });
     child.on('message', (report: Report) => this.#onMessage(child, report));
     child.once('exit', () => {
       this.#child = undefined;
@@ -82,8 +83,9 @@ export class Machine {
     });
   }
 
-  /** Boots the same version again, as after a manual repair. */
-  restart(): void {
+  /** Boots the last version that worked, as an operator would from the boot menu. */
+  rollBack(): void {
+    this.#installed = this.boots.findLast(({ isBroken }) => !isBroken)?.version ?? this.#installed;
     this.#child?.kill('SIGKILL');
   }
 

@@ -15,8 +15,8 @@ import { Terminal } from './terminal.ts';
 const usage = `Usage: npm run demo:fleet -- [options]
 
 Runs a three-member cluster and nine hosts in three groups, each in its own process, with one proxy per group under
-constant load. The cluster's leader is killed during the first update, and the second update breaks the app on the second
-host that gets it. Exits with 1 if any request failed or more hosts were down than the limits allow.
+constant load. The cluster's leader is killed during the first update, and the second update breaks the app, so it is
+blocked after one host. Exits with 1 if any request failed or more hosts were down than the limits allow.
 For a real fleet, start with "lockstep reboot init".
 
   --quick           use shorter waits
@@ -108,6 +108,6 @@ async function play(
 
 function titleOf({ isBad, version }: Update): string {
   return isBad
-    ? `Second update: kernel ${version} breaks the app on the second host that gets it.`
+    ? `Second update: kernel ${version} breaks the app, so it must not get past the canary.`
     : `First update: kernel ${version} works, but the cluster's leader is killed during the rollout.`;
 }

@@ -49,7 +49,7 @@ function endOf({ update, groups }: Result): string {
   const hosts = groups.flatMap((group) => group.hosts);
   const onNew = hosts.filter(({ version }) => version === update.version).length;
   if (update.isBad)
-    return `the bad update was halted with ${hosts.length - onNew} of ${hosts.length} hosts still on the old version`;
+    return `the bad update was blocked with ${hosts.length - onNew} of ${hosts.length} hosts still on the old version`;
   return `${onNew} of ${hosts.length} hosts rebooted into the good update`;
 }
 

@@ -85,7 +85,7 @@ test('faultsOf returns a sentence for each exceeded limit and each missing step'
       { groups: [group({ hosts: [{ ...first, boots: [{ id: 'x', pid: 1 }] }, ...others] })] },
       /^web-1 did not reboot$/,
     ],
-    [{ update: bad, rollout: { ...rollout, isOver: false } }, /^failures had not halted/],
+    [{ update: bad, rollout: { ...rollout, isOver: false } }, /^the bad version was not blocked/],
     [{ update: { ...bad, version: '2' } }, /^3 of 3 hosts got the bad version$/],
   ];
   for (const [change, fault] of cases) {

@@ -71,9 +71,8 @@ export function faultsOf({ update, rollout, groups: found }: Result): string[] {
   const seconds = Math.round(rollout.seconds);
   if (update.killsLeader && rollout.killed === undefined) faults.push('no leader was killed');
   if (update.isBad) {
-    if (!rollout.isOver) faults.push(`failures had not halted the rollout after ${seconds} s`);
-    if (2 * onNew >= hosts.length)
-      faults.push(`${onNew} of ${hosts.length} hosts got the bad version`);
+    if (!rollout.isOver) faults.push(`the bad version was not blocked after ${seconds} s`);
+    if (onNew > 1) faults.push(`${onNew} of ${hosts.length} hosts got the bad version`);
     return faults;
   }
   const done = rollout.last === undefined ? 0 : doneWith(update, rollout.last);

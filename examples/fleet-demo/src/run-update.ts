@@ -4,7 +4,7 @@ import type { Demo } from './demo.ts';
 
 export interface Update {
   readonly version: string;
-  /** Whether the version breaks the app on the second host that boots into it. */
+  /** Whether the version breaks the app on every host that boots into it. */
   readonly isBad: boolean;
   /** Whether the store's leader is killed during the rollout. */
   readonly killsLeader: boolean;
@@ -26,12 +26,12 @@ export interface Rollout {
 
 const pollMs = 200;
 const updateMsMax = 80_000;
-/** The rollout counts as halted if no host starts rebooting for this long. */
+/** The rollout counts as stopped if no host starts rebooting for this long. */
 const quietMs = 2_000;
 const doneBeforeKill = 3;
 const moving: readonly HostState[] = ['granted', 'draining', 'rebooting', 'verifying'];
 
-/** Publishes the version, and waits until all hosts run it or the rollout is halted. */
+/** Publishes the version, and waits until all hosts run it or it is blocked. */
 export async function runUpdate(
   update: Update,
   demo: Demo,
@@ -75,29 +75,27 @@ export async function runUpdate(
   return rollout(false);
 }
 
+/** Counts the hosts that have settled on the version. One whose request was withdrawn is idle. */
 export function doneWith({ version }: Update, { hosts }: FleetStatus): number {
-  return hosts.filter((host) => host.state === 'done' && host.version === version).length;
+  return hosts.filter((host) => ['done', 'idle'].includes(host.state) && host.version === version)
+    .length;
 }
 
 /** Returns whether a good update has reached all hosts, or a bad one is blocked. */
-export function hasEnded(update: Update, status: FleetStatus, demo: Demo): boolean {
-  return update.isBad ? isHalted(status) : isComplete(update, status, demo);
+function hasEnded(update: Update, status: FleetStatus, demo: Demo): boolean {
+  return update.isBad
+    ? isBlocked(update, status) && isQuiet(status)
+    : isComplete(update, status, demo);
 }
 
-function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {
-  return doneWith(update, status) === status.hosts.length && demo.areAllInRotation;
+export function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {
+  return doneWith(update, status) === demo.machines.length && demo.areAllInRotation;
 }
 
-/**
- * Returns whether a host has failed, none is rebooting, and all waiting hosts are held by a halt or
- * a block.
- */
-function isHalted({ hosts }: FleetStatus): boolean {
-  const isHeld = hosts.every(
-    ({ state, whyNot = [] }) =>
-      state !== 'waiting' ||
-      whyNot.some(({ kind }) => kind === 'version_blocked' || kind === 'breaker_open'),
-  );
-  const isFailed = hosts.some(({ state }) => state === 'failed');
-  return isFailed && isHeld && !hosts.some(({ state }) => moving.includes(state));
+export function isBlocked({ version }: Update, { stoppedVersions = [] }: FleetStatus): boolean {
+  return stoppedVersions.some((one) => one.version === version);
+}
+
+export function isQuiet({ hosts }: FleetStatus): boolean {
+  return !hosts.some(({ state }) => moving.includes(state));
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Demo } from './demo.ts';
 import { kernelAfter, usualPace } from './demo-settings.ts';
-import { hasEnded, type Update } from './run-update.ts';
+import { isBlocked, isComplete, isQuiet, type Update } from './run-update.ts';
 import { Shop } from './shop-service.ts';
 import { messageOf, stopSignal } from './stop-signal.ts';
 
@@ -40,21 +40,16 @@ async function main(signal: AbortSignal): Promise<number> {
     const typed = typedLetters().on('k', () => killLeader(demo));
     await demo.startHosts();
     say(`Nine hosts are serving requests on kernel ${kernelAfter(0)}.`);
-    for (let update = 1; ; update += 2) {
-      await rollOut(
-        { version: kernelAfter(update), isBad: false, killsLeader: false },
-        demo,
-        signal,
-      );
-      await rollOut(
-        { version: kernelAfter(update + 1), isBad: true, killsLeader: false },
-        demo,
-        signal,
-      );
-      say('Type r and press Enter to repair the failed host and publish a working version.');
-      await once(typed, 'r', { signal });
-      await demo.repair();
-      say('The host is repaired. Its group stays halted until you click Resume on the Fleet page.');
+    for (let count = 1, isBad = false; ; count++) {
+      const update = { version: kernelAfter(count), isBad, killsLeader: false };
+      const hasSucceeded = await rollOut(update, demo, signal);
+      if (isBad) {
+        say('Type r and press Enter to roll back the broken host and publish a working version.');
+        await once(typed, 'r', { signal });
+        demo.repair();
+        say('Rolling back. The working version will roll out automatically.');
+      }
+      isBad = hasSucceeded;
     }
   } catch (error) {
     if (signal.aborted) return 0;
@@ -102,26 +97,33 @@ function killLeader({ store }: Demo): void {
 
 /**
  * Publishes an update and waits for its rollout to end. There is no deadline, because the user may
- * pause it.
+ * pause it. Even a good update is blocked if the user gives up on a host that is rebooting into it.
+ * @returns whether it has reached all hosts.
  */
-async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise<void> {
+async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise<boolean> {
   const { version, isBad } = update;
   await sleep(breakMs, undefined, { signal });
   await demo.publish(version, isBad);
   say(
-    `Published version ${version}. ${isBad ? 'It breaks the app on the second host that gets it.' : 'The hosts will take turns rebooting.'}`,
+    `Published version ${version}. ${isBad ? 'It breaks the app, but only the canary will get it.' : 'A canary will test it, and then the other hosts will take turns.'}`,
   );
   for (;;) {
     await sleep(pollMs, undefined, { signal });
     const status = await demo.status();
     if (status === undefined) continue;
-    if (hasEnded(update, status, demo)) break;
+    if (!isBad && isComplete(update, status, demo)) {
+      say(`All hosts are running version ${version}. ${requestsOf(demo)}`);
+      return true;
+    }
+    // A host that fails while it is paused doesn't block the version.
+    const isStopped = isBlocked(update, status) || (isBad && demo.brokenMachines.length > 0);
+    if (isStopped && isQuiet(status)) {
+      say(`Lockstep has stopped the rollout of version ${version}. ${requestsOf(demo)}`);
+      return false;
+    }
     // If the leader was just killed, the next poll retries.
     if (!isBad) await demo.hurry(status).catch(() => {});
   }
-  say(
-    `${isBad ? `Lockstep has blocked version ${version}` : `All hosts are running version ${version}`}. ${requestsOf(demo)}`,
-  );
 }
 
 function requestsOf({ groups }: Demo): string {

@@ -10,7 +10,7 @@ test('the fleet demo completes a good update without a failed request and blocks
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
   assert.match(last, /^demo:fleet passed in \d+ s: [\d,]+ requests served, 0 failed, /);
   assert.match(last, /9 of 9 hosts rebooted into the good update, /);
-  assert.match(last, /the bad update was halted with [5-7] of 9 hosts still on the old version$/);
+  assert.match(last, /the bad update was blocked with 8 of 9 hosts still on the old version$/);
   assert.match(stdout, /Killed the leader, [abc] \(pid \d+\), with SIGKILL\./);
   assert.match(stdout, /failed: the app returned 500: .*version 6\.1\.0-33 does not work on /);
   assert.deepEqual(survivors(stdout), []);
