@@ -108,7 +108,7 @@ async function told(t, happen): Promise<string[]> {
   return lines.map((line) =>
     line
       .replace(/\b\d+ (s|min)\b/g, 'TIME')
-      .replace(/\d{4}-\S+Z/g, 'DATE')
+      .replace(/\d{4}-\S+Z|\w{3} \d{4}-\S+ \S+ UTC/g, 'DATE')
       .replace(/(?<=\S) {2,}/g, '  '),
   );
 }

@@ -4,6 +4,7 @@
  */
 
 import { blame, type EventContext, isSlotBlamed } from '../blocks/blame.ts';
+import { localTimeText } from '../calendar/format-time.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from '../canary/canary-period.ts';
 import {
   isClockPaused,
@@ -391,7 +392,7 @@ export function markOverdue(
   { at, ...cause }: Pick<SlotFailure, 'at' | 'blames' | 'isPaused'>,
 ): Step {
   const was = requireAnySlot(host);
-  const reason = `timed out: ${was.slot.isRunning ? 'running a command' : step} since ${new Date(was.since).toISOString()}`;
+  const reason = `timed out: ${was.slot.isRunning ? 'running a command' : step} since ${localTimeText(was.since, 'UTC')}`;
   const counted = countedFailure(host, { at, reason, ...cause });
   const failure = { at, reason, version: counted?.version };
   return {
@@ -432,7 +433,16 @@ export function releaseSlot(host: RegisteredHost, release: ForcedRelease): Step 
   // End the canary period if this slot's update has been blamed. Otherwise, removing the host would
   // also blame the update that it was testing before.
   const canaryPeriod = failure !== undefined || isSlotBlamed(host) ? undefined : host.canaryPeriod;
-  const idle = withSoakState({ ...host, phase, isDrained, canaryPeriod }, { kind: 'unproven' });
+  // Date a continuing outage from the failure, so that the two remain one incident.
+  const since = (failureOf(was) ?? failure)?.at;
+  const health =
+    host.health.kind === 'unhealthy' && since !== undefined
+      ? { ...host.health, since }
+      : host.health;
+  const idle = withSoakState(
+    { ...host, phase, health, isDrained, canaryPeriod },
+    { kind: 'unproven' },
+  );
   return {
     host: idle,
     kind: 'released',
