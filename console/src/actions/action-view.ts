@@ -49,6 +49,9 @@ class ConfirmDialog implements Dialog {
     };
     const type = (event: Event) => {
       this.#reason = inputValueOf(event);
+      // The `required` attribute accepts spaces.
+      const isMissing = needsReason && this.#reason.trim() === '';
+      (event.target as HTMLInputElement).setCustomValidity(isMissing ? 'Enter a reason.' : '');
     };
     return html`
       <form @submit=${submit}>

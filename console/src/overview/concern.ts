@@ -3,7 +3,7 @@ import type { Address } from '../page/url-fragment.ts';
 
 /** A problem that needs an operator. */
 export interface Concern {
-  /** `bad` if something has failed, `warn` if something waits. */
+  /** `bad` if something has failed or is down, `warn` if something waits. */
   readonly level: 'bad' | 'warn';
   /** The headline, such as `Host db-1 has failed`. */
   readonly title: string;

@@ -106,9 +106,6 @@ function tiles({
   const knowsHosts = fleet
     ? fleet.picture !== undefined || !seesAll
     : !isChecking && keys.feed.isLive;
-  const due = hosts.filter(({ state }) => state !== 'idle' && state !== 'done').length;
-  const atRisk = fleet?.picture?.counts.get('at-risk') ?? 0;
-  const toReboot = due === 0 ? 'none needs a reboot' : `${countText(due)} to reboot`;
   const { jobs, locks: held } = locks.checked ?? {};
   const waiting = (held ?? []).flatMap((one) =>
     one.type === 'queue' && one.kind !== 'election' ? one.state.waiting : [],
@@ -119,12 +116,7 @@ function tiles({
   const { members, down, leader } = cluster;
   return [
     tile('keys', 'Keys', keys.feed.isLive ? count : undefined, `in ${countOf(folders, 'folder')}`),
-    tile(
-      'fleet',
-      'Hosts',
-      knowsHosts ? hosts.length : undefined,
-      atRisk === 0 ? toReboot : `${countText(atRisk)} at risk, ${toReboot}`,
-    ),
+    tile('fleet', 'Hosts', knowsHosts ? hosts.length : undefined, fleet?.picture?.summary ?? ''),
     tile('locks', 'Locks', held?.length, `${countOf(waiting.length, 'client')} waiting`),
     tile('jobs', 'Jobs', jobs?.length, `${paused === 0 ? 'none' : countText(paused)} paused`),
     tile(

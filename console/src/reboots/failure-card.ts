@@ -4,6 +4,8 @@ import {
   hostName,
   listText,
   refusalTexts,
+  runText,
+  withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import {
@@ -18,7 +20,7 @@ import { consequencesOf, groupsText } from './consequences.ts';
 import { culpritsOf, type Failure, isOut } from './failures.ts';
 import { groupActions, versionActions } from './fleet-actions.ts';
 import { byName, type FleetViewModel } from './fleet-view-model.ts';
-import { minorTitleOf } from './problem-titles.ts';
+import { absenceRemedy, minorTitleOf } from './problem-titles.ts';
 
 type Headline = Pick<Concern, 'title' | 'address' | 'link' | 'detail' | 'actions'>;
 
@@ -126,11 +128,12 @@ function hostStateTexts(
 function headline({ incident, reports }: Failure, { status }: FleetViewModel): Headline {
   const [{ kind, group: name, why }] = incident.problems;
   const group = status.groups.find((one) => kind === 'halted' && one.name === name);
+  const halt = group?.waitReasons.find((one) => one.kind === 'halted');
   return {
     title: group ? `Group ${group.name} is halted` : `Version ${incident.version} is blocked`,
     address: viewAddress('fleet'),
     // Records from before 1.2 name no hosts.
-    detail: reports.length === 0 ? failureText(why) : '',
+    detail: reports.length === 0 ? failureText(halt ? withoutRemedy(halt) : why) : '',
     actions: group ? groupActions(group) : [],
   };
 }
@@ -209,9 +212,12 @@ function nextStepsOf(
       ...then,
     ];
   }
-  const pause = pauseAdvice === undefined ? [] : [sentenceWithCommand(pauseAdvice)];
+  const pause = pauseAdvice === undefined ? [] : [commandSentence(pauseAdvice)];
   if (host !== undefined) return [remedyOf(incident.problems[0], host), ...then, ...pause];
-  return [`Fix the cause on ${listText(culpritsOf(failure)) || 'the hosts'}.`, ...then, ...pause];
+  const { reports } = failure;
+  const remaining = new Set(reports.flatMap((one) => (model.hosts.has(one.host) ? one.name : [])));
+  if (resume && reports.length > 0 && remaining.size === 0) return [failureText(resume), ...pause];
+  return [`Fix the cause on ${listText([...remaining]) || 'the hosts'}.`, ...then, ...pause];
 }
 
 /** Returns the version that the affected groups get instead, once no host needs the blocked one. */
@@ -226,21 +232,29 @@ function fixOf(failure: Failure, { status }: FleetViewModel): string | undefined
   )?.request?.target;
 }
 
+/** Names the console's button wherever the CLI's remedy has a command that does the same. */
 function remedyOf({ kind, remedy }: Symptom, host: HostStatus): string {
   // The card's detail already has the commands that resolve a duplicate ID.
   if (kind === 'clone' || kind === 'refused') return '';
-  if (host.slot !== undefined && !host.isAlive && host.via === 'agent')
-    return "Check the host's console. Remove the host only if it cannot be recovered.";
-  if (remedy !== undefined) return sentenceWithCommand(remedy);
+  if (kind === 'quarantined') return 'Investigate, then resume the host.';
+  if (kind === 'absent') return absenceRemedy;
+  if (host.slot !== undefined) {
+    const check = (step: string): string =>
+      `Check the host's console. ${step} only if it cannot be recovered.`;
+    if (host.via !== 'agent') return check('Release its slot');
+    if (!host.isAlive) return check('Remove the host');
+    // After a failed run, the remedy is a command that deploys a fix.
+    if (remedy && runText(host) && !host.slot.isRunning) return commandSentence(remedy);
+  }
+  if (remedy !== undefined) return failureText(remedy);
   return kind === 'failed'
     ? 'Fix the update, or resume the host if you have withdrawn it.'
     : 'Repair the host.';
 }
 
 /** Omits the final period after a command, where it could be copied as an argument. */
-function sentenceWithCommand(text: string): string {
-  const sentence = failureText(text);
-  return text.includes(': lockstep ') ? sentence.slice(0, text.length) : sentence;
+function commandSentence(text: string): string {
+  return failureText(text).slice(0, text.length);
 }
 
 function impactOf(failure: Failure, status: FleetStatus): string[] {

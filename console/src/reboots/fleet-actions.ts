@@ -5,6 +5,7 @@ import {
   hostName,
   operatorRequestText,
   remainingWaits,
+  runsBlockedVersion,
   withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
@@ -147,23 +148,42 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
 export function hostActions(shown: HostStatus, model: FleetViewModel): Action[] {
   // The recheck keeps these reasons: they change with every reboot, and don't add to the risk.
   const waits = model.waitsIfRequested(shown.id);
-  const isRequested = model.requestFor(shown.id) !== undefined;
-  const actionsOf = (host: HostStatus): Action[] => {
+  const request = model.requestFor(shown.id);
+  // Lifting a pause keeps a request for the whole group.
+  const losesRequest = request !== undefined && request.isForGroup !== true;
+  const actionsOf = (host: HostStatus, status: FleetStatus): Action[] => {
     const { slot, paused, isQuarantined, isAlive } = host;
     const canResume = paused !== undefined || isQuarantined;
+    const canRequest = slot === undefined && whyRequestCannotRun(host) === undefined;
     return [
       ...(isAlive ? [] : [remove(host)]),
-      slot === undefined ? rebootNow(host, waits) : release(host),
-      ...(isRequested && slot === undefined && !canResume ? [cancelReboot(host)] : []),
-      canResume ? resumeHost(host) : pauseHost(host),
+      ...(slot === undefined ? [] : [release(host)]),
+      ...(canRequest ? [rebootNow(host, status, waits)] : []),
+      ...(request && slot === undefined && !canResume ? [cancelReboot(host)] : []),
+      canResume ? resumeHost(host, losesRequest) : pauseHost(host, losesRequest),
     ];
   };
-  return withStatusRecheck(actionsOf(shown), ({ hosts }) =>
-    hosts.filter(({ id }) => id === shown.id).flatMap(actionsOf),
+  return withStatusRecheck(actionsOf(shown, model.status), (later) =>
+    later.hosts.filter(({ id }) => id === shown.id).flatMap((host) => actionsOf(host, later)),
   );
 }
 
-function pauseHost(host: HostStatus): Action {
+/**
+ * Returns why a request could never make this host reboot. Anything that the request outlasts, such
+ * as a timed pause, a paused group or a blocked version, only makes it wait.
+ */
+export function whyRequestCannotRun(host: HostStatus): string | undefined {
+  const { via, state, slot, paused, isQuarantined } = host;
+  if (slot !== undefined) return undefined;
+  if (via !== 'agent' && state !== 'waiting')
+    return 'You cannot reboot this host from here until its FleetLock client requests a slot.';
+  // Only resuming the host ends these, and that cancels the request.
+  if (isQuarantined || (paused !== undefined && paused.until === undefined))
+    return 'To reboot this host, resume it first.';
+  return undefined;
+}
+
+function pauseHost(host: HostStatus, losesRequest: boolean): Action {
   const [{ id }, name] = [host, hostName(host)];
   return {
     label: 'Pause',
@@ -171,6 +191,7 @@ function pauseHost(host: HostStatus): Action {
     effects: [
       'It will not get a slot until you resume it.',
       'If it holds a slot but has not gone down yet, it will release the slot.',
+      ...(losesRequest ? ['Resuming it will cancel the pending request to reboot it.'] : []),
     ],
     key: keys.hostPause(id),
     deed: `paused host ${name}`,
@@ -181,7 +202,7 @@ function pauseHost(host: HostStatus): Action {
   };
 }
 
-function resumeHost(host: HostStatus): Action {
+function resumeHost(host: HostStatus, losesRequest: boolean): Action {
   const [{ id, isQuarantined, paused }, name] = [host, hostName(host)];
   return {
     label: 'Resume',
@@ -195,13 +216,21 @@ function resumeHost(host: HostStatus): Action {
     deed: `resumed host ${name}`,
     run: operatorRequest(
       (operator, reason) => operator.resume({ host: id }, reason),
-      `${name} resumed.`,
+      losesRequest
+        ? `${name} resumed, and the request to reboot it was canceled.`
+        : `${name} resumed.`,
     ),
   };
 }
 
-function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
-  const [{ id, group, paused }, name, whyUnhealthy] = [host, hostName(host), failingCheckOf(host)];
+function rebootNow(host: HostStatus, status: FleetStatus, waits: readonly WaitReason[]): Action {
+  const [{ id, group, version }, name, whyUnhealthy] = [host, hostName(host), failingCheckOf(host)];
+  const risks = [
+    mayBootBlockedVersion(host, status) &&
+      `It runs version ${version}, which is blocked. Unless another version is installed, the request may wait indefinitely, or the host may boot ${version} again and fail.`,
+    whyUnhealthy &&
+      `A check is failing (${whyUnhealthy}), so it will reboot even if other hosts are down or it is still serving traffic.`,
+  ];
   return {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
@@ -209,11 +238,8 @@ function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
       `It will reboot even if it does not need to, ahead of the hosts in ${group} that have no such request.`,
       ...waits.map((reason) => `It will still have to wait because ${waitText(reason)}.`),
       ...(waits.length === 0 ? ['Limits, windows, pauses and checks still apply.'] : []),
-      ...(paused === undefined ? [] : ['It is paused. Resume it first, then request the reboot.']),
     ],
-    risk:
-      whyUnhealthy &&
-      `A check is failing (${whyUnhealthy}), so it will reboot even if other hosts are down or it is still serving traffic.`,
+    risk: risks.filter(Boolean).join(' ') || undefined,
     key: keys.now(id),
     deed: `requested a reboot of ${name}`,
     run: operatorRequest(
@@ -221,6 +247,12 @@ function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
       (operator) => requestOutcome(operator, host),
     ),
   };
+}
+
+function mayBootBlockedVersion(host: HostStatus, status: FleetStatus): boolean {
+  return (
+    runsBlockedVersion(host, status) && (host.request?.target ?? host.version) === host.version
+  );
 }
 
 /** A reason may quote a check's output, which can be long or contain a secret. */
@@ -232,11 +264,14 @@ function waitText(reason: WaitReason): string {
 async function requestOutcome(operator: Operator, host: HostStatus): Promise<string> {
   const status = await operator.reader.status().catch(() => undefined);
   const [queued, name] = [status?.hosts.find(({ id }) => id === host.id), hostName(host)];
-  if (queued === undefined) return `A reboot of ${name} was requested.`;
+  const requested = `A reboot of ${name} was requested`;
+  if (status === undefined || queued === undefined) return `${requested}.`;
   const waits = remainingWaits(queued).map(waitText);
-  return waits.length === 0
-    ? `${name} will reboot next in ${host.group}.`
-    : `A reboot of ${name} was requested, but it has to wait because ${waits.join(', and ')}.`;
+  if (waits.length > 0) return `${requested}, but it has to wait because ${waits.join(', and ')}.`;
+  // The block applies only once the agent has reported which version the host would boot.
+  return mayBootBlockedVersion(queued, status)
+    ? `${requested}.`
+    : `${name} will reboot next in ${host.group}.`;
 }
 
 /** Resuming a host that is neither paused nor quarantined cancels the request. */

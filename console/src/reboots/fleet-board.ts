@@ -12,7 +12,12 @@ import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { operatorModule } from './fleet-actions.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { type FleetSign, type FleetViewModel, viewModelOf } from './fleet-view-model.ts';
+import {
+  type FleetSign,
+  type FleetViewModel,
+  shownSignsOf,
+  viewModelOf,
+} from './fleet-view-model.ts';
 import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
@@ -119,12 +124,22 @@ export class FleetBoard {
    */
   show(shown: DetailLevel, id: string | undefined): void {
     if (shown !== this.#detailLevel) this.#cellsMax = cellsPerFrame;
+    const previous = this.chosen;
     this.#detailLevel = shown;
     this.#selected = shown === 'hosts' ? id : undefined;
     this.#active = this.#selected ?? this.#active;
+    // A link must not lead to a host that the filter hides.
+    if (shown !== 'hosts' || (this.chosen !== previous && this.#hidesChosen()))
+      this.#filter = undefined;
     if (shown === 'hosts' && !this.#followsHistory) this.#followHistory().catch(() => {});
     this.refresh();
     this.#changed();
+  }
+
+  #hidesChosen(): boolean {
+    const [model, filter] = [this.#viewModel, this.#filter];
+    const host = model?.hosts.get(this.chosen ?? '');
+    return Boolean(model && host && filter && !shownSignsOf(host, model.status).includes(filter));
   }
 
   showOnly(sign: FleetSign | undefined): void {
@@ -179,6 +194,7 @@ export class FleetBoard {
     const status = statusOf(this.#fleet, { now, memberFault });
     const model = viewModelOf(this.#fleet, status, { memberFault, history: this.#history });
     this.#viewModel = model;
+    if (this.#filter !== undefined && !model.counts.has(this.#filter)) this.#filter = undefined;
     this.#concerns = fleetConcerns(model);
     const namesRemovedHost = model.failures.some(({ reports }) =>
       reports.some(({ host }) => !model.hosts.has(host)),

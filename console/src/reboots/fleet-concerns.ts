@@ -100,7 +100,7 @@ function symptomConcern(symptom: Symptom, model: FleetViewModel): Concern {
   if (symptom.of === 'host') {
     const host = hosts.get(symptom.host);
     return {
-      level: 'warn',
+      level: kind === 'absent' || kind === 'unhealthy' ? 'bad' : 'warn',
       title: `Host ${symptom.name} ${minorTitleOf(symptom.kind)}`,
       address: viewAddress('fleet', symptom.host),
       detail: failureText(why) + (kind === 'absent' ? ` ${absenceRemedy}` : ''),

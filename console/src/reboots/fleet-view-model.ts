@@ -73,12 +73,18 @@ export interface FleetViewModel {
   /** Names the hosts on each blocked version that has no card, because nothing waits for it. */
   readonly riskNotes: readonly string[];
   readonly counts: ReadonlyMap<FleetSign, number>;
+  /** Says how many hosts have failed, are down, are at risk or are still to reboot. */
+  readonly summary: string;
   /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
   /** Returns the name of a host, even if it has been removed. */
   nameOf(id: string): string;
   /** Returns the operator's pending request to reboot a host. */
-  requestFor(id: string): OperatorRequest | undefined;
+  requestFor(
+    id: string,
+  ): (OperatorRequest & { readonly isForGroup?: boolean | undefined }) | undefined;
+  /** Returns whether a host has no update to boot, and waits only because of such a request. */
+  waitsOnlyOnRequest(id: string): boolean;
   /** Returns what a host would wait for after such a request. */
   waitsIfRequested(id: string): readonly WaitReason[];
 }
@@ -133,11 +139,32 @@ export function viewModelOf(
     riskNotes: riskNotesOf(status, failures),
     groups: ranked.sort((a, b) => a.rank - b.rank).map(({ group }) => group),
     counts,
+    summary: summaryOf(counts),
     hosts,
     nameOf,
     requestFor: (id) => (hosts.get(id)?.slot ? undefined : fleet.hosts.get(id)?.manualReboot),
+    waitsOnlyOnRequest: (id) => {
+      const { phase, record } = fleet.hosts.get(id) ?? {};
+      if (phase?.kind !== 'waiting' || phase.request.origin !== 'operator') return false;
+      return [undefined, record?.version].includes(phase.request.target);
+    },
     waitsIfRequested: (id) => manualRebootWaits(fleet, id, { now: status.at, memberFault }),
   };
+}
+
+function summaryOf(counts: ReadonlyMap<FleetSign, number>): string {
+  const part = (text: string, ...signs: FleetSign[]): string[] => {
+    const count = signs.reduce((sum, sign) => sum + (counts.get(sign) ?? 0), 0);
+    return count === 0 ? [] : [`${countText(count)} ${text}`];
+  };
+  const parts = [
+    ...part('failed', 'failed'),
+    ...part('overdue', 'overdue'),
+    ...part('down', 'down'),
+    ...part('at risk', 'at-risk'),
+    ...part('to reboot', 'waiting', ...rebooting),
+  ];
+  return parts.join(', ') || 'none needs a reboot';
 }
 
 function riskNotesOf(status: FleetStatus, failures: readonly Failure[]): string[] {

@@ -2,6 +2,7 @@ import {
   awaitedBlockedVersion,
   hostName,
   hostSigns,
+  listText,
   retryWaitOf,
   signText,
   waitEndText,
@@ -138,7 +139,7 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
       reason.kind === 'paused' ? fleetActions(status) : [],
     );
   const versionNotice = (reason: WaitReason) => {
-    const text = withHostLinks(app.shownText(failureText(withoutRemedy(reason))), picture);
+    const text = withHostLinks(app.shownText(failureText(versionText(reason, picture))), picture);
     const { version } = reason;
     return version === undefined
       ? notice(text, [])
@@ -160,6 +161,15 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
     ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
     ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
     ${versionReasons.slice(0, reasonsShown).map(versionNotice)}`;
+}
+
+/** Uses the past tense for a block without a card, because its hosts have recovered or are gone. */
+function versionText(reason: WaitReason, { status, nameOf }: FleetViewModel): string {
+  const { version } = reason;
+  const { failures = [] } = status.blockedVersions?.find((one) => one.version === version) ?? {};
+  if (failures.length === 0) return withoutRemedy(reason);
+  const causes = failures.map((one) => `${nameOf(one.host)} failed on it (${one.reason})`);
+  return `version ${version} stays blocked because ${listText(causes)}`;
 }
 
 function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): TemplateResult {
@@ -225,6 +235,6 @@ function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
         <span class="number">${countText(counts.get(sign) ?? 0)}</span></button>`;
   return html`
     <div class="legend" role="group" aria-label="Show only">
-      ${legendOrder.filter((sign) => counts.has(sign) || fleet.only === sign).map(button)}
+      ${legendOrder.filter((sign) => counts.has(sign)).map(button)}
     </div>`;
 }

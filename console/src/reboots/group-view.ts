@@ -66,7 +66,7 @@ export function groupSection(
           ${groupTags(status)}
           <div class="actions">${actionButtons(app, groupActions(status))}</div>
         </div>
-        ${progress(hosts, picture.status)}
+        ${progress(hosts, picture)}
         <p class="slots quiet">${slots}</p>
         ${canaryWait(group, shown)}
         ${groupNotices(group).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
@@ -93,7 +93,7 @@ function canaryWait({ hosts }: GroupViewModel, { app, picture }: GridContext): u
   const reason = hosts.find(({ whyNot }) => whyNot?.some(isRoutine))?.whyNot?.find(isRoutine);
   if (reason === undefined) return nothing;
   const until = reason.until === undefined ? '' : `, until ${formatTime(reason.until)}`;
-  return html`<p class="canary">Waiting because ${withHostLinks(app.shownText(reason.message), picture)}${until}.</p>`;
+  return html`<p class="canary">Waiting because ${withHostLinks(app.shownText(withoutRemedy(reason)), picture)}${until}.</p>`;
 }
 
 function groupNotices({ status, holds }: GroupViewModel): string[] {
@@ -170,11 +170,19 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
 }
 
 /** Returns a problem that the host's state doesn't reveal. */
-function hiddenProblemOf({ slot, problems, unhealthyCause }: HostStatus): string | undefined {
+function hiddenProblemOf(host: HostStatus): string | undefined {
+  const { slot, problems, unhealthyCause } = host;
   if (slot !== undefined) return undefined;
   if (firstOf(problems, 'unhealthy')) return unhealthyCause ? 'out of rotation' : 'check failing';
   if (firstOf(problems, 'outdated')) return 'not patched';
-  return firstOf(problems, ...doubtKinds) && 'status unknown';
+  return isCheckingForUpdates(host)
+    ? undefined
+    : firstOf(problems, ...doubtKinds) && 'status unknown';
+}
+
+/** Routine after every reboot. A check that hangs times out, and then has another cause. */
+function isCheckingForUpdates({ patchIssue, isAlive, slot }: HostStatus): boolean {
+  return isAlive && slot === undefined && patchIssue?.cause === 'unanswered';
 }
 
 /** Returns what a host is doing that its state doesn't reveal. */
@@ -185,6 +193,7 @@ function activitiesOf(host: HostStatus, picture: FleetViewModel): [HostSign, str
     ['waiting', retry && waitEndText(retry, formatTime)],
     ['draining', host.slot?.isRunning ? 'running a command' : runText(host) && 'for a run'],
     ['verifying', isStarting(host) && 'starting'],
+    ['verifying', isCheckingForUpdates(host) && 'checking for updates'],
     ['verifying', canaryUpdate && `canary for ${canaryUpdate}`],
     ['granted', picture.requestFor(host.id) && 'reboot requested'],
   ];

@@ -30,7 +30,7 @@ import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
 import { causeLink, failureLink } from './failure-view.ts';
 import { isOnCard, outageOf, severeKinds } from './failures.ts';
-import { hostActions } from './fleet-actions.ts';
+import { hostActions, whyRequestCannotRun } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import {
   canaryUpdateOf,
@@ -96,6 +96,7 @@ export function hostDetail(
   const isStated = (text: string): boolean =>
     isOnCard(picture.failures, id, text) || (problem?.includes(text) ?? false);
   const [canaryUpdate, request] = [canaryUpdateOf(host), picture.requestFor(id)];
+  const whyNoRequest = whyRequestCannotRun(host);
   const key = bytesFromText(fleet.keyOf(id));
   const entries = fleet.history
     .filter((entry) => entry.host === id)
@@ -114,6 +115,7 @@ export function hostDetail(
     ${request === undefined ? nothing : html`<p>Its reboot was requested by ${app.shownText(operatorRequestText(request))}.</p>`}
     ${host.whyNot === undefined ? nothing : whyNot(app, fleet, host, picture)}
     <div class="actions">${actionButtons(app, hostActions(host, picture))}</div>
+    ${whyNoRequest === undefined ? nothing : html`<p class="quiet">${whyNoRequest}</p>`}
     <dl class="pairs">${facts(app, host, isStated)}</dl>
     ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(app, entry, isStated))}</ol></section>`}
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;

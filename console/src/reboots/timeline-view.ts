@@ -1,6 +1,6 @@
 /** The timeline of the whole fleet's reboots. */
 import { namesPackages } from '@lockstep/reboot-coordinator/internal/description';
-import type { HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
+import type { HistoryKind, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { clockText, countOf, formatTime, nameText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
@@ -62,7 +62,8 @@ function setbackOf(reboot: Reboot, { hosts, status }: FleetViewModel): Setback |
     const hasBooted = end.kind === 'done' || steps.some(({ kind }) => kind === 'verifying');
     if (isOlder && hasBooted && !namesPackages(version))
       return { sign: 'failed', text: 'failed, rolled back' };
-    if (end.kind !== 'done') return undefined;
+    if (end.kind === 'failed') return undefined;
+    if (end.kind !== 'done') return { sign: 'failed', text: `failed, ${endText(end.kind)}` };
     return { sign: 'failed', text: host && isOut(host) ? 'failed' : 'failed, recovered' };
   }
   if (end.kind !== 'done') return undefined;
@@ -98,7 +99,11 @@ function outcome(reboot: Reboot, now: number): TemplateResult {
   if (end === undefined)
     return html`<span class="result ${kind}">${kind} <span class="quiet">${stateTimeText(kind, now - since)}</span></span>`;
   const style = end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle';
-  return html`<span class="result ${style}">${end.kind === 'done' ? 'took' : `${end.kind} after`} <span class="quiet">${durationOf(reboot)}</span></span>`;
+  return html`<span class="result ${style}">${end.kind === 'done' ? 'took' : `${endText(end.kind)} after`} <span class="quiet">${durationOf(reboot)}</span></span>`;
+}
+
+function endText(kind: HistoryKind): string {
+  return kind === 'decommissioned' ? 'removed' : kind;
 }
 
 function durationOf({ from, end }: Reboot): string {

@@ -196,7 +196,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await card.and(page.locator(':focus')).waitFor();
 
     await page.getByRole('link', { name: /^Overview/ }).click();
-    await page.getByRole('link', { name: /^Hosts 4 1 at risk/ }).waitFor();
+    await page.getByRole('link', { name: 'Hosts 4 1 failed, 1 at risk, 2 to reboot' }).waitFor();
     await page.getByRole('link', { name: 'db-2', exact: true }).click();
     await details(page).getByText('This host runs version 6.2, which is blocked.').waitFor();
   });
