@@ -192,12 +192,9 @@ function whyNot(
       kind === 'fleet_full' ||
       (kind === 'full' && other.group === host.group) ||
       (kind === 'zone_full' && other.zone === host.zone);
+    // The message already accounts for the hosts that are down.
     const holders = picture.status.hosts.filter(
-      (other) =>
-        other !== host &&
-        sharesLimit(other) &&
-        (other.slot !== undefined || isDown(other)) &&
-        !message.split(/[\s,]+/).includes(hostName(other)),
+      (other) => sharesLimit(other) && other.slot !== undefined && !isDown(other),
     );
     const links = holders
       .slice(0, holdersShown)

@@ -43,6 +43,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await writeHost(hostOf('web-1', { state: 'granted', request, grant }));
     await group(page, 'web').getByText('1 of 1 slot in use').waitFor();
     await details(page).getByText('group "web" has 1 of 1 slots in use', { exact: true }).waitFor();
+    await shows(details(page).locator('.why-not a'), ['web-1']);
     for (const state of ['draining', 'rebooting', 'verifying', 'overdue', 'failed'] as const) {
       await writeHost(hostOf('web-1', { state, request, grant }));
       await cell(page, `web-1 ${state}`).waitFor();
