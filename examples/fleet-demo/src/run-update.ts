@@ -25,7 +25,7 @@ export interface Rollout {
 }
 
 const pollMs = 200;
-const updateMsMax = 80_000;
+const updateMsMax = 120_000;
 /** The rollout counts as stopped if no host starts rebooting for this long. */
 const quietMs = 2_000;
 const doneBeforeKill = 3;
