@@ -43,6 +43,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await writeHost(hostOf('web-1', { state: 'granted', request, grant }));
     await group(page, 'web').getByText('1 of 1 slot in use').waitFor();
     await details(page).getByText('group "web" has 1 of 1 slots in use', { exact: true }).waitFor();
+    await shows(details(page).locator('.why-not a'), ['web-1']);
     for (const state of ['draining', 'rebooting', 'verifying', 'overdue', 'failed'] as const) {
       await writeHost(hostOf('web-1', { state, request, grant }));
       await cell(page, `web-1 ${state}`).waitFor();
@@ -196,7 +197,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await card.and(page.locator(':focus')).waitFor();
 
     await page.getByRole('link', { name: /^Overview/ }).click();
-    await page.getByRole('link', { name: /^Hosts 4 1 at risk/ }).waitFor();
+    await page.getByRole('link', { name: 'Hosts 4 1 failed, 1 at risk, 2 to reboot' }).waitFor();
     await page.getByRole('link', { name: 'db-2', exact: true }).click();
     await details(page).getByText('This host runs version 6.2, which is blocked.').waitFor();
   });
