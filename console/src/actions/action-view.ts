@@ -79,7 +79,7 @@ class ConfirmDialog implements Dialog {
         ${risk === undefined ? nothing : html`<p class="notice">${nameText(risk)}</p>`}
         <p class="field">
           <label for="reason">Reason ${needsReason ? nothing : html`<span class="quiet">optional</span>`}</label>
-          <input id="reason" type="text" maxlength="500" autocomplete="off" ?required=${needsReason}
+          <input id="reason" type="text" autofocus maxlength="500" autocomplete="off" ?required=${needsReason}
             ?readonly=${isRunning} @input=${type}>
           <span class="quiet">${this.#loggingNotice}</span>
         </p>

@@ -142,6 +142,9 @@ function holderCells(app: ConsoleState, name: string, one: QueueClient): Templat
   // Whether `since` is the time of acquisition. A lock records only when it was requested, and the
   // holder may have waited after that.
   const isExact = !isHolder(one) || 'weight' in one;
+  const elapsed = isExact
+    ? elapsedLabel(app, one, 'for')
+    : elapsedLabel(app, one, '(requested', ' ago)');
   const freedBy = isHolder(one) ? one.freedBy : undefined;
   const tag =
     freedBy !== undefined
@@ -149,7 +152,7 @@ function holderCells(app: ConsoleState, name: string, one: QueueClient): Templat
       : html`<span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span>`;
   return html`
     <td>${clientLink(one)}</td>
-    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')} ${blockedTag(app, one)}
+    <td>${tag} ${freedBy === undefined ? elapsed : nothing} ${blockedTag(app, one)}
       ${freedBy === undefined ? nothing : html`<span class="sub">Asked by ${nameText(freedBy)}. If it keeps the lock, release it again.</span>`}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? rowActions(app, [releaseAction(name, one)]) : nothing}</td>`;

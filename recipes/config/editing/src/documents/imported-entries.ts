@@ -130,7 +130,7 @@ function mergedValue(
 }
 
 export function sectionError(name: string): DocumentError {
-  return remediable(DocumentError, `${name} would be both a value and a section`, {
+  return remediable(DocumentError, `the key ${name} would be both a value and a section`, {
     kind: 'delete-others',
   });
 }
