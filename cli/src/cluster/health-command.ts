@@ -1,4 +1,4 @@
-import type { Client, StatusResult } from '@lockstep/client';
+import type { Client, MemberInfo, StatusResult } from '@lockstep/client';
 import {
   type Answer,
   type CommandDefinition,
@@ -28,7 +28,13 @@ interface HealthResult {
   readonly reason: string;
 }
 
-interface Probe {
+interface Target {
+  readonly endpoint: string;
+  /** The member that should respond there, if the endpoint came from the member list. */
+  readonly member?: MemberInfo | undefined;
+}
+
+interface Probe extends Pick<Target, 'member'> {
   readonly finding: HealthResult;
   /** Identifies the member that responded. */
   readonly header: ResponderIds | undefined;
@@ -56,8 +62,8 @@ export function healthCommand(path: string): CommandDefinition {
       if (alive && cluster) throw new UsageError('--alive and --cluster cannot be used together');
       if (alive) return checkLiveness(context);
       const checked = await clusterToCheck(context, cluster);
-      const endpoints = [...checked.endpoints, ...checked.unlisted];
-      const probes = (await Promise.all(endpoints.map((one) => probe(context, one)))).filter(
+      const probing = targetsOf(checked).map((target) => probe(context, target));
+      const probes = (await Promise.all(probing)).filter(
         ({ finding, header }) =>
           header === undefined ||
           !finding.healthy ||
@@ -82,6 +88,15 @@ export function healthCommand(path: string): CommandDefinition {
   });
 }
 
+function targetsOf({ endpoints, members, unlisted }: CheckTargets): Target[] {
+  // Two members may claim the same address, which is then probed once for each.
+  const listed = members.flatMap((member) =>
+    member.endpoint === undefined ? [] : { endpoint: member.endpoint, member },
+  );
+  const others = [...(listed.length > 0 ? [] : endpoints), ...unlisted];
+  return [...listed, ...others.map((endpoint) => ({ endpoint }))];
+}
+
 const unlistedReason =
   'no member that has joined the cluster uses this address (if the member was removed, drop it from your endpoints)';
 
@@ -90,15 +105,13 @@ const unlistedReason =
  * there.
  */
 function checkResponders(probes: readonly Probe[], checked: CheckTargets): HealthResult[] {
-  const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
-  return probes.map(({ finding, header }, at) => {
+  return probes.map(({ finding, header, member }) => {
     if (header === undefined) {
       const isUnlisted = checked.unlisted.includes(finding.endpoint);
       return isUnlisted ? { ...finding, reason: `${unlistedReason}; ${finding.reason}` } : finding;
     }
     if (checked.unlisted.includes(finding.endpoint))
       return { ...finding, healthy: false, reason: finding.reason || foreignEndpointText(checked) };
-    const member = members[at];
     if (member === undefined) return finding;
     const isForeign = header.clusterId !== checked.clusterId;
     if (!isForeign && header.memberId === member.memberId) return finding;
@@ -128,7 +141,7 @@ async function checkLiveness({ timeoutMs }: Context): Promise<Answer> {
   return { text: '', warnings: [reason], exitCode: exitCodes.refused };
 }
 
-async function probe(context: Context, endpoint: string): Promise<Probe> {
+async function probe(context: Context, { endpoint, member }: Target): Promise<Probe> {
   // Keep the client's load time out of the measured latency.
   await import('@lockstep/client');
   const start = performance.now();
@@ -142,7 +155,7 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
     reason = message.replace(/\n\s*\(/g, ' (').replace(/\n\s*/g, '; ');
   }
   const tookMs = Math.round((performance.now() - start) * 10) / 10;
-  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
+  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header, member };
 }
 
 /** Returns the responding member's IDs, and why it is unhealthy ('' if it is healthy). */

@@ -3,6 +3,12 @@ import type { PlantedBug } from './planted-bug.ts';
 const locks = 'recipes/locks/src';
 
 /** Bugs of locks and of the turns of their queues. */
+const importOfRuns = {
+  file: `${locks}/waiting/deadlock.ts`,
+  find: 'keysOf, type Run }',
+  replace: 'keysOf, type Run, runsOfCaller }',
+};
+
 export const lockBugs: readonly PlantedBug[] = [
   {
     name: 'lock-not-renewed-while-blocked',
@@ -40,6 +46,7 @@ export const lockBugs: readonly PlantedBug[] = [
         find: 'const mutexes = keysOf(awaiting).filter(isMutexKey);',
         replace: 'const mutexes = keysOf(runsOfCaller()).filter(isMutexKey);',
       },
+      importOfRuns,
     ],
     effect: 'Work that a holder does not await gets a DeadlockError.',
     world: 'locks',
@@ -53,6 +60,7 @@ export const lockBugs: readonly PlantedBug[] = [
         find: 'awaiting.some((run) => run.isUnder(spec))',
         replace: 'runsOfCaller().some((run) => run.isUnder(spec))',
       },
+      importOfRuns,
     ],
     effect: 'Work that a holder does not await gets a ReentryError.',
     world: 'locks',
@@ -64,7 +72,7 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/waiting/deadlock.ts`,
-        find: 'if (found !== undefined && !this.#over.signal.aborted) this.#wait.deadline.end(found);',
+        find: 'if (found !== undefined && !this.#over.aborted) deadline.end(found);',
         replace: '',
       },
     ],

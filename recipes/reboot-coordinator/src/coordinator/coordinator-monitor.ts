@@ -3,7 +3,7 @@ import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetView } from '../store/fleet-view.ts';
 import { AlertRecorder } from './alert-recorder.ts';
-import { readCoordination } from './coordinate.ts';
+import { readCoordination } from './coordinator-state.ts';
 
 const checkEveryMs = 10_000;
 

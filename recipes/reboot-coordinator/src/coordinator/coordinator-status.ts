@@ -3,7 +3,7 @@ import type { FleetStatus } from '../policy/diagnosis/status.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { noCoordinator } from '../policy/rules/wait-reason.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
-import { readCoordination } from './coordinate.ts';
+import { readCoordination } from './coordinator-state.ts';
 
 /**
  * Adds a wait reason to the status if hosts are waiting and no process is running

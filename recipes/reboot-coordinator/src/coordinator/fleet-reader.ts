@@ -5,7 +5,7 @@ import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { isMemberWaiting, memberFaultOf } from '../store/member-health.ts';
-import { readCoordination } from './coordinate.ts';
+import { readCoordination } from './coordinator-state.ts';
 import { type HostPreview, previewHost } from './host-preview.ts';
 import { type ObserveOptions, observeFleet } from './observe-fleet.ts';
 import type { FleetSnapshot } from './write-blocks-and-halts.ts';

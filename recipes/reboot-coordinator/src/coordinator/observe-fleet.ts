@@ -5,7 +5,7 @@ import { ChangeSignal } from '../store/change-signal.ts';
 import { FleetFeed } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { MemberHealth, memberCheckMs } from '../store/member-health.ts';
-import { type CoordinatorState, readCoordination } from './coordinate.ts';
+import { type CoordinatorState, readCoordination } from './coordinator-state.ts';
 
 export interface ObserveOptions {
   readonly signal: AbortSignal;

@@ -1,6 +1,6 @@
 import { type Client, DeniedError, LockstepError, pause } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { storeFullWarning } from '../coordinator/coordinate.ts';
+import { storeFullWarning } from '../coordinator/coordinator-state.ts';
 import { notifiedKinds } from '../policy/alerts/history-kinds.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { readWebhooks, type StoredWebhooks } from '../store/webhook-urls.ts';

@@ -20,10 +20,13 @@ const cacheMs = 10 * 60_000;
 
 type Scan = Need & { readonly services?: readonly string[] };
 
-interface CachedScan {
+interface PackageState {
   readonly changedAt: number;
   /** Whether the package manager had been quiet for a while. */
   readonly isSettled: boolean;
+}
+
+interface CachedScan extends PackageState {
   readonly until: number;
   readonly need: Need;
 }
@@ -47,25 +50,43 @@ export function staleServicesSource(
       // without an update would reappear after every reboot.
       if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
       const isSettled = (await recentActivity(context.root, changedAt)) === undefined;
-      if (last?.changedAt === changedAt) {
-        // Scan again after the quiet period, in which the services are often restarted.
-        const mayBeStale =
-          context.isDecisive || now() >= last.until || last.isSettled !== isSettled;
-        if (!mayBeStale || last.until === Number.POSITIVE_INFINITY) return last.need;
-      }
+      const packages = { changedAt, isSettled };
+      if (last !== undefined && isCurrent(last, packages, context.isDecisive === true, now()))
+        return last.need;
       const obstacle = await packageObstacle(context.root);
       if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
-      const { services, ...found } = await scan(context);
-      // A timer's job needs no reboot, because it ends by itself. Keep scanning until it has.
-      const jobs = services === undefined ? [] : await timerJobs(context);
-      const running = jobs.filter(({ ActiveState }) => ActiveState === 'activating');
-      const lasting = services?.filter((one) => running.every(({ Id }) => Id !== one));
-      const need = lasting === undefined ? found : needFor(lasting);
+      const found = await scan(context);
+      const need = await withoutTimerJobs(found, context);
+      // Keep scanning while a timer's job runs outdated code.
       const until = found.needed === 'no' ? Number.POSITIVE_INFINITY : now() + cacheMs;
-      if (!context.signal.aborted) last = { changedAt, isSettled, until, need };
+      if (!context.signal.aborted) last = { ...packages, until, need };
       return need;
     },
   };
+}
+
+function isCurrent(
+  cached: CachedScan,
+  { changedAt, isSettled }: PackageState,
+  isDecisive: boolean,
+  now: number,
+): boolean {
+  if (cached.changedAt !== changedAt) return false;
+  // Only a change of packages can make current code outdated.
+  if (cached.until === Number.POSITIVE_INFINITY) return true;
+  // Scan again after the quiet period, in which the services are often restarted.
+  return !isDecisive && now < cached.until && cached.isSettled === isSettled;
+}
+
+/** A timer's job needs no reboot, because it ends by itself. */
+async function withoutTimerJobs(
+  { services, ...need }: Scan,
+  context: SourceContext,
+): Promise<Need> {
+  if (services === undefined) return need;
+  const jobs = await timerJobs(context);
+  const running = jobs.filter(({ ActiveState }) => ActiveState === 'activating');
+  return needFor(services.filter((one) => running.every(({ Id }) => Id !== one)));
 }
 
 export function needOfServices(stale: readonly string[]): Scan {

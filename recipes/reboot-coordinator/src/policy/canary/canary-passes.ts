@@ -72,39 +72,58 @@ export interface GroupPasses {
   readonly nextAt: number;
 }
 
-/** @param periods the canary periods for which the group's hosts test updates, shortest first. */
-export function passesOf(group: FleetGroup, periods: readonly number[], now: number): GroupPasses {
-  const periodsPassed = ({ healthyMs }: CanaryPass): number =>
-    periods.filter((ms) => ms <= healthyMs).length;
-  const best = new Map<string, CanaryPass>();
-  const keepBest = (pass: CanaryPass): void => {
-    // Keep the best pass for each update. For unnamed updates, keep the latest one per canary
-    // period, because it covers all earlier requests.
-    const { kind, name, packages } = passedUpdate(pass);
-    const key = packages?.join(' ') ?? name ?? ` ${periodsPassed(pass)}`;
-    const was = best.get(key);
-    const measure = (one: CanaryPass): number =>
-      kind === 'unnamed' ? one.updatedAt : periodsPassed(one);
-    if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
-  };
+/** The canary periods for which a group's hosts test updates, shortest first. */
+type Periods = readonly number[];
+
+export function passesOf(group: FleetGroup, periods: Periods, now: number): GroupPasses {
   const failures = [...group.failures.values()];
-  for (const pass of group.passes)
-    if (!failures.some((one) => contradicts(one, pass))) keepBest(pass);
-  let nextAt = Number.POSITIVE_INFINITY;
-  for (const host of periods.length === 0 ? [] : group.hosts.values()) {
-    for (const pass of group.isJob(host) ? [] : evidenceOf(host, now)) {
-      const count = periodsPassed(pass);
-      if (count > 0) keepBest(pass);
-      if (pass.updatedAt > 0)
-        nextAt = Math.min(nextAt, now + (periods[count] ?? Infinity) - pass.healthyMs);
-    }
-  }
-  const all = [...best.values()].sort((a, b) => b.updatedAt - a.updatedAt);
+  const recorded = group.passes.filter((pass) => !failures.some((one) => contradicts(one, pass)));
+  const evidence = (periods.length === 0 ? [] : [...group.hosts.values()])
+    .filter((host) => !group.isJob(host))
+    .flatMap((host) => evidenceOf(host, now));
+  const due = evidence.filter((pass) => periodsPassed(pass, periods) > 0);
+  const all = bestPasses([...recorded, ...due], periods).sort((a, b) => b.updatedAt - a.updatedAt);
   const kept = all.slice(0, passesMax);
-  const summary = (passes: readonly CanaryPass[]): string =>
-    passes
-      .map((one) => `${one.updatedAt} ${periodsPassed(one)} ${one.version ?? one.packages}`)
-      .sort()
-      .join();
-  return { all, toRecord: summary(kept) === summary(group.passes) ? undefined : kept, nextAt };
+  const isRecorded = summaryOf(kept, periods) === summaryOf(group.passes, periods);
+  return {
+    all,
+    toRecord: isRecorded ? undefined : kept,
+    nextAt: now + msToNextPass(evidence, periods),
+  };
+}
+
+function periodsPassed({ healthyMs }: CanaryPass, periods: Periods): number {
+  return periods.filter((ms) => ms <= healthyMs).length;
+}
+
+/**
+ * Keeps the pass that covers the most periods for each version or list of packages. For unnamed
+ * updates, keeps the latest one per number of periods, because it covers all earlier requests.
+ */
+function bestPasses(passes: readonly CanaryPass[], periods: Periods): CanaryPass[] {
+  const byUpdate = Map.groupBy(passes, (pass) => {
+    const { name, packages } = passedUpdate(pass);
+    return packages?.join(' ') ?? name ?? periodsPassed(pass, periods);
+  });
+  return [...byUpdate].map(([update, rivals]) => {
+    const merit = (pass: CanaryPass): number =>
+      typeof update === 'number' ? pass.updatedAt : periodsPassed(pass, periods);
+    return rivals.reduce((best, pass) => (merit(pass) > merit(best) ? pass : best));
+  });
+}
+
+function msToNextPass(evidence: readonly CanaryPass[], periods: Periods): number {
+  // The healthy time on a previous version, which has no `updatedAt`, no longer grows.
+  return evidence
+    .filter(({ updatedAt }) => updatedAt > 0)
+    .map((pass) => (periods[periodsPassed(pass, periods)] ?? Infinity) - pass.healthyMs)
+    .reduce((least, ms) => Math.min(least, ms), Infinity);
+}
+
+/** Returns a text that changes only if the record needs to, unlike the ever-growing `healthyMs`. */
+function summaryOf(passes: readonly CanaryPass[], periods: Periods): string {
+  return passes
+    .map((one) => `${one.updatedAt} ${periodsPassed(one, periods)} ${one.version ?? one.packages}`)
+    .sort()
+    .join();
 }
