@@ -104,7 +104,7 @@ export function splitBrainWarnings(
   ids: readonly (readonly [endpoint: string, clusterId: string])[],
 ): string[] {
   const clusters = new Map<string, string[]>();
-  for (const [endpoint, id] of ids) clusters.set(id, [...(clusters.get(id) ?? []), endpoint]);
+  for (const [endpoint, id] of ids) clusters.getOrInsert(id, []).push(endpoint);
   if (clusters.size < 2) return [];
   const lines = [...clusters].map(
     ([id, endpoints]) => `\n  cluster ${id}: ${endpoints.join(', ')}`,

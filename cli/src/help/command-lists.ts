@@ -11,12 +11,12 @@ const extrasHeading = 'Extras (supported, but no new features are planned):';
 
 /** Returns the few commands that `lockstep --help` lists. */
 export function commonSections(program: Command): Sections {
-  return sectionsBy(program.commands.filter(isCommon), headingOf);
+  return Map.groupBy(program.commands.filter(isCommon), headingOf);
 }
 
 /** Returns all commands in a group such as `reboot`. */
 export function groupSections(commands: readonly Command[]): Sections {
-  return sectionsBy(inOrder(commands), (command) => {
+  return Map.groupBy(inOrder(commands), (command) => {
     if (isCommon(command)) return commonHeading;
     return isExtra(command) ? extrasHeading : headingOf(command);
   });
@@ -25,7 +25,7 @@ export function groupSections(commands: readonly Command[]): Sections {
 /** Returns every leaf command, such as `put` and `lease grant`. */
 export function allSections(program: Command): Sections {
   const commands = program.commands.flatMap(leavesOf);
-  return sectionsBy(extrasLast(commands), (command) =>
+  return Map.groupBy(extrasLast(commands), (command) =>
     isExtra(command) ? extrasHeading : headingOf(topLevelOf(command)),
   );
 }
@@ -81,11 +81,4 @@ function inOrder(commands: readonly Command[]): Command[] {
 
 function extrasLast(commands: readonly Command[]): Command[] {
   return commands.toSorted((a, b) => Number(isExtra(a)) - Number(isExtra(b)));
-}
-
-function sectionsBy(commands: readonly Command[], heading: (command: Command) => string): Sections {
-  const sections = new Map<string, Command[]>();
-  for (const command of commands)
-    sections.set(heading(command), [...(sections.get(heading(command)) ?? []), command]);
-  return sections;
 }

@@ -46,10 +46,7 @@ export function warnOfOtherPauses(io: Io, hosts: readonly HostStatus[]): void {
   const names = new Map<string, string[]>();
   for (const { id, name = id, paused } of hosts) {
     if (paused === undefined) continue;
-    const pausedBy = operatorRequestText(paused);
-    const others = names.get(pausedBy) ?? [];
-    others.push(name);
-    names.set(pausedBy, others);
+    names.getOrInsert(operatorRequestText(paused), []).push(name);
   }
   if (names.size < 2) return;
   for (const [pausedBy, [first, ...others]] of names) {

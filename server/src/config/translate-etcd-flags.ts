@@ -194,7 +194,7 @@ function initialCluster(value: string): Translation {
     // Pass a value without URLs through unchanged. It wasn't written for etcd, so a duplicate name
     // is a mistake that validation should report.
     if (url === '') return { set: { initialCluster: value } };
-    urls.set(name, [...(urls.get(name) ?? []), url]);
+    urls.getOrInsert(name, []).push(url);
   }
   const kept = [...urls].map(([name, all]) => `${name}=${mostReachable(all)}`);
   const ignored = urlsOf(value).filter((entry) => !kept.includes(entry));

@@ -19,10 +19,12 @@ export interface StatusReports {
 
 /** Polls the upstream cluster's status, and reports when it becomes reachable or unreachable. */
 export class StatusPoller {
+  readonly #answered = Promise.withResolvers<void>();
+  readonly #led = Promise.withResolvers<void>();
   /** Resolves when a member answers. */
-  readonly answered: Promise<void>;
+  readonly answered = this.#answered.promise;
   /** Resolves when the cluster has a leader. */
-  readonly led: Promise<void>;
+  readonly led = this.#led.promise;
   readonly #cluster: UpstreamCluster;
   readonly #reports: StatusReports;
   readonly #clock: Clock;
@@ -30,19 +32,11 @@ export class StatusPoller {
   #isPolling = false;
   #isReachable = false;
   #reportedAtMs = Number.NEGATIVE_INFINITY;
-  #setAnswered = (): void => {};
-  #onLeader = (): void => {};
 
   constructor(cluster: UpstreamCluster, reports: StatusReports, clock: Clock = new SystemClock()) {
     this.#clock = clock;
     this.#cluster = cluster;
     this.#reports = reports;
-    this.answered = new Promise((resolve) => {
-      this.#setAnswered = resolve;
-    });
-    this.led = new Promise((resolve) => {
-      this.#onLeader = resolve;
-    });
     this.#stopTimer = clock.every(statusMs, () => void this.#poll());
     void this.#poll();
   }
@@ -55,8 +49,8 @@ export class StatusPoller {
       if (!this.#isReachable) this.#reports.found(this.#cluster.endpoint, status);
       this.#isReachable = true;
       this.#reportedAtMs = Number.NEGATIVE_INFINITY;
-      this.#setAnswered();
-      if (status.leader !== '0') this.#onLeader();
+      this.#answered.resolve();
+      if (status.leader !== '0') this.#led.resolve();
     } catch {
       this.#isReachable = false;
       const now = this.#clock.monotonicMs();

@@ -137,12 +137,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
   forUser(user: UpstreamUser | undefined): UpstreamStore {
     if (user === this.#user) return this;
     if (user === undefined) return new UpstreamStore(this.#shared, undefined);
-    const { stores } = this.#shared;
-    const known = stores.get(user);
-    if (known !== undefined) return known;
-    const store = new UpstreamStore(this.#shared, user);
-    stores.set(user, store);
-    return store;
+    return this.#shared.stores.getOrInsertComputed(user, () => new UpstreamStore(this.#shared, user));
   }
 
   /**

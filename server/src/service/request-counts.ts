@@ -77,11 +77,7 @@ export class RequestCounts {
     sinceMs: number,
     origin: RequestOrigin | undefined,
   ): void {
-    let counts = this.#methods.get(method);
-    if (counts === undefined) {
-      counts = new MethodCounts(method);
-      this.#methods.set(method, counts);
-    }
+    const counts = this.#methods.getOrInsertComputed(method, () => new MethodCounts(method));
     const tookMs = this.#monotonicMs() - sinceMs;
     counts.note(outcome, tookMs);
     if (tookMs >= slowMs && origin !== undefined)

@@ -225,26 +225,20 @@ class MemberLifecycle implements MemberEvents {
   stoppingSinceMs: number | undefined;
   readonly #log: Log;
   readonly #closers: Closers;
-  readonly #leader: Promise<void>;
-  #leaderFound = (): void => {};
-  #failed = (_error: Error): void => {};
+  readonly #leader = Promise.withResolvers<void>();
+  readonly #failure = Promise.withResolvers<Error>();
   #stopped: Promise<void> | undefined;
 
   constructor(log: Log, closers: Closers) {
     this.#log = log;
     this.#closers = closers;
-    this.#leader = new Promise((resolve) => {
-      this.#leaderFound = resolve;
-    });
-    this.failure = new Promise((resolve) => {
-      this.#failed = resolve;
-    });
+    this.failure = this.#failure.promise;
   }
 
   happened(event: MemberEvent): void {
     this.#log.member(event);
     if (event.name === 'members_changed') this.onMembersChanged();
-    if (event.name === 'became_leader' || event.name === 'leader_elected') this.#leaderFound();
+    if (event.name === 'became_leader' || event.name === 'leader_elected') this.#leader.resolve();
   }
 
   failed(error: Error): void {
@@ -255,7 +249,7 @@ class MemberLifecycle implements MemberEvents {
     const isReplaced = await this.beforeClosing(error).catch(() => false);
     if (!isReplaced) this.#log.process('failed', error.message);
     await closeAll(this.#closers).catch(() => {});
-    this.#failed(isReplaced ? new SuccessorError(error) : error);
+    this.#failure.resolve(isReplaced ? new SuccessorError(error) : error);
   }
 
   /**
@@ -265,7 +259,7 @@ class MemberLifecycle implements MemberEvents {
     const ending = new AbortController();
     this.#closers.push(async () => ending.abort());
     return (
-      this.#leader
+      this.#leader.promise
         .then(() => prepare(ending.signal))
         .then((warning) => warning && this.#log.process('configured', warning))
         // Tools such as Testcontainers wait for this etcd log message.

@@ -1,10 +1,19 @@
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import type { Io } from '../io.ts';
 
-export type Colors = ReturnType<typeof pc.createColors>;
+type Style = 'bold' | 'green' | 'red' | 'yellow';
+
+export type Colors = Readonly<Record<Style, (text: string) => string>>;
 
 /** Colors are disabled if standard output is not a terminal, and by NO_COLOR or TERM=dumb. */
 export function colorsOf({ stdout, env }: Io): Colors {
-  const isEnabled = (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
-  return pc.createColors(isEnabled && stdout.isTTY === true);
+  const isEnabled = stdout.isTTY === true && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
+  const styler = (style: Style) => (text: string) =>
+    isEnabled ? styleText(style, text, { validateStream: false }) : text;
+  return {
+    bold: styler('bold'),
+    green: styler('green'),
+    red: styler('red'),
+    yellow: styler('yellow'),
+  };
 }

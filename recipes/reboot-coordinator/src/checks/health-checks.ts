@@ -236,10 +236,7 @@ async function withTimeout(
 ): Promise<CheckOutcome> {
   if (signal.aborted) return failed('aborted');
   const ending = new AbortController();
-  let finish: (result: CheckOutcome) => void = () => {};
-  const over = new Promise<CheckOutcome>((resolve) => {
-    finish = resolve;
-  });
+  const { promise: over, resolve: finish } = Promise.withResolvers<CheckOutcome>();
   const end = (why: string): void => {
     finish(failed(why));
     ending.abort();

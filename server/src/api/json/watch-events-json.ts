@@ -11,12 +11,10 @@ const fragments = new WeakMap<WatchBatch, readonly string[]>();
  * connections.
  */
 export function batchJson(batch: WatchBatch): string {
-  let text = jsonCache.get(batch);
-  if (text === undefined) {
-    text = `${jsonPrefix(batch)}${JSON.stringify(batch.events.map(wireEvent)).slice(1)}`;
-    jsonCache.set(batch, text);
-  }
-  return text;
+  return jsonCache.getOrInsertComputed(
+    batch,
+    () => `${jsonPrefix(batch)}${JSON.stringify(batch.events.map(wireEvent)).slice(1)}`,
+  );
 }
 
 /** Returns the JSON of a revision that was delivered in several batches. */
@@ -38,12 +36,7 @@ function jsonPrefix({ revision }: WatchBatch): string {
 export function batchFragments(batch: WatchBatch): readonly string[] {
   const whole = batchJson(batch);
   if (whole.length <= limits.chunkBytesMax) return [batch.more ? whole + fragmentField : whole];
-  let parts = fragments.get(batch);
-  if (parts === undefined) {
-    parts = split(batch);
-    fragments.set(batch, parts);
-  }
-  return parts;
+  return fragments.getOrInsertComputed(batch, () => split(batch));
 }
 
 function split(batch: WatchBatch): readonly string[] {

@@ -194,11 +194,7 @@ export class LeaseClock implements LeaseObserver {
     // followers, which create no checkpoints.
     const start = elapsedTicks > this.#checkpointTicks ? this.#now : lease.since;
     lease.wake = Math.min(lease.deadline, start + this.#checkpointTicks + 1);
-    let leases = this.#byCheckTick.get(lease.wake);
-    if (leases === undefined) {
-      leases = new LinkedList();
-      this.#byCheckTick.set(lease.wake, leases);
-    }
+    const leases = this.#byCheckTick.getOrInsertComputed(lease.wake, () => new LinkedList());
     lease.place = leases.add(lease);
   }
 

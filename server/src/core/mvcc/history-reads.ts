@@ -158,11 +158,8 @@ function* keyTimelines(
 ): Generator<KeyTimeline, void, undefined> {
   for (let after: ByteString | undefined = start; after !== undefined;) {
     const slice = new Map<ByteString, KeyTimeline>();
-    const timelineOf = (key: ByteString): KeyTimeline => {
-      const timeline = slice.get(key) ?? new KeyTimeline(key);
-      slice.set(key, timeline);
-      return timeline;
-    };
+    const timelineOf = (key: ByteString): KeyTimeline =>
+      slice.getOrInsertComputed(key, () => new KeyTimeline(key));
     let [inStore, inArchive] = [0, 0];
     const storeEnd = store.walk(range, after, 0, (versions, key) => {
       // Compacted versions count as gone even before their memory is freed.

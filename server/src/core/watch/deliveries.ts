@@ -33,8 +33,7 @@ export function deliveriesToGroups<Stream, Watch extends GroupMember<Stream>>(
   for (const [group, positions] of matching) {
     const batch = batches.for(group.spec, positions);
     if (batch === undefined) continue;
-    const others = receivers.get(batch) ?? [];
-    receivers.set(batch, others);
+    const others = receivers.getOrInsert(batch, []);
     group.forEach((_stream, _ids, watches) => {
       for (const watch of watches) others.push(watch);
     });

@@ -33,9 +33,7 @@ export function routeEvents<
   const matched = new Set<Watch>();
   const receive = (watch: Watch, batch: WatchBatch): void => {
     matched.add(watch);
-    const others = receivers.get(batch);
-    if (others === undefined) receivers.set(batch, [watch]);
-    else others.push(watch);
+    receivers.getOrInsert(batch, []).push(watch);
   };
   for (const [group, positions] of matching ?? []) {
     const batch = batches.for(group.spec, positions);

@@ -262,9 +262,7 @@ export class WatchDispatcher {
         this.#watchCount += change;
       },
       awaits: (watch) => {
-        const others = this.#futureWatches.get(watch.next);
-        if (others === undefined) this.#futureWatches.set(watch.next, new Set([watch]));
-        else others.add(watch);
+        this.#futureWatches.getOrInsertComputed(watch.next, () => new Set()).add(watch);
       },
       noLongerAwaits: (watch) => {
         const awaited = this.#futureWatches.get(watch.next);

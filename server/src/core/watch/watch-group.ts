@@ -61,11 +61,7 @@ export class WatchGroup<Stream, Watch extends GroupMember<Stream>> {
 
   #join(watch: Watch): void {
     this.#byStream ??= new Map();
-    let entry = this.#byStream.get(watch.stream);
-    if (entry === undefined) {
-      entry = new StreamWatches();
-      this.#byStream.set(watch.stream, entry);
-    }
+    const entry = this.#byStream.getOrInsertComputed(watch.stream, () => new StreamWatches());
     entry.watches.add(watch);
     entry.changed();
   }

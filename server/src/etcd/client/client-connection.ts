@@ -94,8 +94,7 @@ export class ClientConnection {
   readonly #probe: Buffer | undefined;
   #probeStream: ClientStream | undefined;
   #pingedAt = Number.NEGATIVE_INFINITY;
-  #setEstablished = (): void => {};
-  #setFailed = (_error: NotSentError): void => {};
+  readonly #establishing = Promise.withResolvers<void>();
   #hasSettings = false;
   /** Concurrent streams that the server allows: none before its settings arrive. */
   #streamsMax = 0;
@@ -119,10 +118,7 @@ export class ClientConnection {
       backoff = new TimeoutBackoff(1),
     } = options;
     this.clock = clock;
-    this.established = new Promise((resolve, reject) => {
-      this.#setEstablished = resolve;
-      this.#setFailed = reject;
-    });
+    this.established = this.#establishing.promise;
     // Avoid an unhandled rejection. Waiting streams report the same error.
     this.established.catch(() => {});
     this.#probe = livenessProbe;
@@ -219,7 +215,7 @@ export class ClientConnection {
   #closed(why: string): void {
     this.#isClosed = true;
     this.#liveness.stop();
-    this.#setFailed(new NotSentError(grpcCodes.unavailable, why));
+    this.#establishing.reject(new NotSentError(grpcCodes.unavailable, why));
     for (const stream of [...this.#streams.all(), ...this.#waiting]) {
       // The server may have processed any request that has a stream id.
       const Class = stream.id === 0 ? NotSentError : GrpcError;
@@ -387,7 +383,7 @@ export class ClientConnection {
       if (id === settingIds.streamsMax) this.#streamsMax = value;
       if (id === settingIds.initialWindowSize) this.#resizeStreams(value);
     }
-    this.#setEstablished();
+    this.#establishing.resolve();
     this.#startWaiting();
   }
 

@@ -463,12 +463,9 @@ class CallHeaders {
       blocks = new Map();
       this.#blocks.set(token, blocks);
     }
-    let block = blocks.get(method);
-    if (block === undefined) {
-      block = this.encode(method, token === '' ? {} : { token });
-      blocks.set(method, block);
-    }
-    return block;
+    return blocks.getOrInsertComputed(method, () =>
+      this.encode(method, token === '' ? {} : { token }),
+    );
   }
 
   /** Returns the header block of one call. @throws GrpcError, see {@link blockOf}. */

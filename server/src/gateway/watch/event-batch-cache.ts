@@ -22,10 +22,7 @@ export class EventBatchCache {
       const [oldest] = this.#cache.keys();
       if (this.#cache.size > revisionsKept && oldest !== undefined) this.#cache.delete(oldest);
     }
-    const name = optionsKeyOf(spec);
-    const made = bySpec.get(name) ?? batchesOf(revision, spec);
-    bySpec.set(name, made);
-    return made;
+    return bySpec.getOrInsertComputed(optionsKeyOf(spec), () => batchesOf(revision, spec));
   }
 }
 

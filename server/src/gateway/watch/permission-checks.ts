@@ -63,9 +63,7 @@ export class PermissionChecks {
     const byToken = new Map<string | undefined, ClientWatch[]>();
     for (const { watches } of topics) {
       for (const watch of watches) {
-        const others = byToken.get(watch.user?.token);
-        if (others === undefined) byToken.set(watch.user?.token, [watch]);
-        else others.push(watch);
+        byToken.getOrInsert(watch.user?.token, []).push(watch);
       }
     }
     await forEach(byToken.values(), async (watches) => {

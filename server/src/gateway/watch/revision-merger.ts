@@ -82,12 +82,7 @@ export class RevisionMerger {
       const later = part.waiting.findIndex(({ kv }) => kv.modRevision > complete);
       const taken = part.waiting.splice(0, later === -1 ? part.waiting.length : later);
       part.waitingBytes -= bytesOfEvents(taken);
-      for (const event of taken) {
-        const { modRevision } = event.kv;
-        const others = byRevision.get(modRevision);
-        if (others === undefined) byRevision.set(modRevision, [event]);
-        else others.push(event);
-      }
+      for (const event of taken) byRevision.getOrInsert(event.kv.modRevision, []).push(event);
     }
     const whole = [...byRevision]
       .sort(([one], [other]) => one - other)

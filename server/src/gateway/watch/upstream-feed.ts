@@ -112,9 +112,7 @@ export class Feed implements WatchFeed {
 
   join(watch: ClientWatch): void {
     watch.feed = this;
-    const others = this.#liveWatches.get(watch.owner);
-    if (others === undefined) this.#liveWatches.set(watch.owner, new Set([watch]));
-    else others.add(watch);
+    this.#liveWatches.getOrInsertComputed(watch.owner, () => new Set()).add(watch);
     this.#idleSince = undefined;
     this.#wake?.();
   }
@@ -287,9 +285,7 @@ export class Feed implements WatchFeed {
         if (watch.next > revision.revision) continue;
         const [batch] = this.#setup.batches.of(revision, watch.request);
         if (batch === undefined) continue;
-        const others = byBatch.get(batch);
-        if (others === undefined) byBatch.set(batch, [watch]);
-        else others.push(watch);
+        byBatch.getOrInsert(batch, []).push(watch);
       }
       if (byBatch.size === 0) continue;
       const isReady = owner.sink.ready();

@@ -229,11 +229,10 @@ export class UpstreamWatches {
     // They double the traffic, and etcd reads each from disk.
     const plan = { ranges: mergeRanges(this.#rangesOf({ ranges })), prevKv };
     const name = JSON.stringify([user?.name, plan]);
-    let topic = this.#topics.get(name);
-    if (topic === undefined) {
-      topic = new Topic(this.#topicSetup, plan, user);
-      this.#topics.set(name, topic);
-    }
+    const topic = this.#topics.getOrInsertComputed(
+      name,
+      () => new Topic(this.#topicSetup, plan, user),
+    );
     topic.user = user;
     return topic;
   }

@@ -19,15 +19,13 @@ export interface AllowedNames {
  */
 export function commonNameOf(socket: Duplex): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  const known = commonNames.get(socket);
-  if (known !== undefined) return known.name;
-  const name = onlyCommonName(socket.getPeerX509Certificate());
-  commonNames.set(socket, { name });
-  return name;
+  return commonNames.getOrInsertComputed(socket, () =>
+    onlyCommonName(socket.getPeerX509Certificate()),
+  );
 }
 
 /** Caches each connection's common name, which is expensive to parse and never changes. */
-const commonNames = new WeakMap<TLSSocket, { readonly name: string | undefined }>();
+const commonNames = new WeakMap<TLSSocket, string | undefined>();
 
 /** Returns why a verified certificate is refused; undefined if the certificate is accepted. */
 export function nameRefusal(

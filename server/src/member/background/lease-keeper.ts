@@ -96,9 +96,7 @@ export class LeaseKeeper {
   renew(id: LeaseId, done: RenewCallback): void {
     if (this.#waiting >= renewalsWaitingMax) return done('too_many_requests', 0, undefined);
     this.#waiting++;
-    const others = this.#queuedRenewals.get(id);
-    if (others === undefined) this.#queuedRenewals.set(id, [done]);
-    else others.push(done);
+    this.#queuedRenewals.getOrInsert(id, []).push(done);
     if (this.#renewedNow.size <= quietLeasesMax) this.#renewedNow.add(id);
     if (!this.#sentThisTick || this.#isQuiet || this.#queuedRenewals.size >= fullBatch)
       this.#sendRenewals();

@@ -109,9 +109,7 @@ class PasswordQueue {
 
   #wait(name: string): Promise<void> {
     return new Promise((start, reject) => {
-      const ofName = this.#waiting.get(name) ?? [];
-      this.#waiting.set(name, ofName);
-      ofName.push({ start, reject });
+      this.#waiting.getOrInsert(name, []).push({ start, reject });
       if (++this.#size > waitingMax) this.#refuseOne();
     });
   }

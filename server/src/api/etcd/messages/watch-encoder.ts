@@ -30,12 +30,10 @@ const encodedEvents = new WeakMap<WatchBatch, Buffer>();
 
 /** Encodes the events of a revision, once for all connections. */
 export function encodeEvents(batch: WatchBatch): Buffer {
-  let events = encodedEvents.get(batch);
-  if (events === undefined) {
-    [events = Buffer.alloc(0)] = encodeFragments(batch, Number.POSITIVE_INFINITY);
-    encodedEvents.set(batch, events);
-  }
-  return events;
+  return encodedEvents.getOrInsertComputed(
+    batch,
+    () => encodeFragments(batch, Number.POSITIVE_INFINITY)[0] ?? Buffer.alloc(0),
+  );
 }
 
 /**

@@ -169,7 +169,7 @@ function optionsOf(
         `the valid query parameters for ${path} are ${known.join(' and ')}; got ${given}`,
       );
     }
-    options.set(name, [...(options.get(name) ?? []), value]);
+    options.getOrInsert(name, []).push(value);
   }
   return options;
 }
