@@ -44,7 +44,7 @@ export function dispatch(
 
 /**
  * Parses the first frame of a connection, which identifies the cluster [W-10]. Returns a phrase if
- * it is invalid, or if the server is too old.
+ * it is invalid.
  */
 export function parseGreeting(text: string): HeartbeatParams | string {
   let greeting: HeartbeatParams | undefined;
@@ -54,12 +54,9 @@ export function parseGreeting(text: string): HeartbeatParams | string {
     },
   });
   if (problem !== undefined) return problem;
-  if (typeof greeting?.clusterId !== 'string')
-    return "the server's first message has no cluster ID";
-  // Without `watch.turn` notifications, a waiter can't learn whether a lock is free.
-  return greeting.offersTurns === true
+  return typeof greeting?.clusterId === 'string'
     ? greeting
-    : 'the server runs Lockstep 1.0 or earlier, which this client does not support; upgrade the server first';
+    : "the server's first message has no cluster ID";
 }
 
 /** Ignores unknown notifications, which newer members may send. */

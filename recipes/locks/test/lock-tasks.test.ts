@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { inspect } from 'node:util';
 import { ClosedError, DeadlineError, op, pause, Session } from '@lockstep/client';
 import { acquireAll, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
@@ -138,19 +137,6 @@ test('a task may have unrelated options as its second parameter', async () => {
   assert.deepEqual(await mutex.run(task), {});
   for (const batch of [5, 7])
     assert.equal(await mutex.run((_lock, options = {}) => (options.batch ??= batch)), batch);
-});
-
-test('reading isHeld throws, so that it never leaves a write unguarded', async () => {
-  await using cluster = await createTestCluster();
-  const client = cluster.client();
-  const lock = await new Mutex(client, 'a').acquire();
-  assert.throws(() => client.txn({ compare: lock.isHeld, success: [op.put('k', 'v')] }), {
-    name: 'InvalidError',
-    message: /^lock\.isHeld was removed; .*lock\.conditions/,
-  });
-  // Code that copies or logs a lock doesn't read the property.
-  assert.equal({ ...lock }.token, lock.token);
-  assert.match(inspect(lock, { getters: true }), /token/);
 });
 
 test('maxMs gives a DeadlineError, also if a function of Node has wrapped it', async (t) => {

@@ -56,23 +56,6 @@ for (const when of ['before', 'after']) {
   });
 }
 
-test('a client rejects a server that does not report turns, and says why', async (t) => {
-  const cluster = await startCluster(t, 1);
-  const { dial } = cluster.clientOptions();
-  const client = cluster.client({
-    dial: (url, handler) =>
-      dial(url, {
-        ...handler,
-        frame: (text) => handler.frame(text.replace(',"offersTurns":true', '')),
-      }),
-  });
-  await assert.rejects(
-    cluster.advanceUntil(new Mutex(client, 'a').acquire({ timeoutMs: 3_000 })),
-    /runs Lockstep 1\.0 or earlier.*upgrade the server first/,
-  );
-  assert.equal((await cluster.client().range({ prefix: 'a/' })).count, 0);
-});
-
 test('a waiter gets a lock that was released while its member was down', async (t) => {
   const cluster = await startCluster(t);
   const [holder, waiter] = [await contender(cluster, 60), await contender(cluster, 60)];

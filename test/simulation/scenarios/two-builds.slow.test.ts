@@ -1,14 +1,7 @@
 /** Rolling upgrades under load: no member reads an entry of a version that it does not support. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Member } from '../../../server/src/member/member.ts';
-import {
-  decodeFrame,
-  encodeFrame,
-  type PeerFrame,
-} from '../../../server/src/member/peers/frame.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
-import { SimClock } from '../../../server/testing/sim-time.ts';
 import { seedsToRun } from '../../support/seeds.ts';
 import { Coverage } from '../checks/coverage.ts';
 import { SimCluster } from '../cluster/sim-cluster.ts';
@@ -189,39 +182,6 @@ describe('a member that does not support the cluster version', () => {
     stage.restart(joiner, newer);
     stage.work(3_000);
     assert.deepEqual(stage.versions, [2, 2, 2, 2]);
-    stage.close();
-  });
-
-  test('is refused in both directions, with the upgrade steps, if it runs 1.2 or earlier', () => {
-    const stage = upgraded();
-    const { cluster } = stage;
-    const [first, second] = stage.followers;
-    const self = (second.member as Member).introduce();
-    cluster.crash(second);
-    const network = cluster.network.host(second.address, new SimClock(cluster.time));
-    const quiet = { opened: () => {}, drained: () => {}, closed: () => {} };
-    network.accept((link) => ({
-      ...quiet,
-      // The welcome frame of such a build ends before the disk limit.
-      frame: () => link.send(encodeFrame({ type: 'welcome', self, wallMs: 0, quotaBytes: 1 })),
-    }));
-    stage.pass(2_000);
-    const reason = /runs Lockstep 1\.2 or earlier.* Stop all members/;
-    assert.match(problemsOn(first), reason);
-    const answers: PeerFrame[] = [];
-    const link = network.dial(first.address, {
-      ...quiet,
-      opened: () => link.send(encodeFrame({ type: 'hello', to: first.memberId, self })),
-      frame: (bytes) => answers.push(decodeFrame(bytes)),
-    });
-    stage.pass(500);
-    const [answer] = answers;
-    assert.ok(answer?.type === 'refusal' && answer.kind === 'protocol');
-    assert.match(answer.sentence, reason);
-    link.close();
-    cluster.start(second);
-    stage.work(2_000);
-    assert.doesNotMatch(problemsOn(first), /not connected/);
     stage.close();
   });
 

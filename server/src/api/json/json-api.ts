@@ -87,6 +87,7 @@ export class JsonApi {
       formerClusterIds: history?.formerClusterIds.length ? history.formerClusterIds : undefined,
       epochsUntil,
       mayBeReplaced: mayBeReplaced || undefined,
+      // Clients of 2.0 reject a member without this.
       offersTurns: true,
       offersHandoff: this.service.handoffs === undefined ? undefined : true,
       frameBytesMax: frameBytesMax > limits.frameBytesMax ? frameBytesMax : undefined,

@@ -1,4 +1,4 @@
-import { advanceArchivesSince, unsupportedReason } from '../../core/cluster/cluster-version.ts';
+import { unsupportedReason } from '../../core/cluster/cluster-version.ts';
 import type { MemberTable } from '../../core/cluster/member-table.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { PeerNetwork } from '../../io-interfaces.ts';
@@ -174,8 +174,6 @@ export class Links {
       welcomed: (peer, other) => {
         this.#handshakes.set(peer.id, other);
         const problem = this.#problem(other);
-        // Close its own link too, so that it dials again and is told why.
-        if (peer.isTooOld) this.#linkFrom(peer.id)?.close();
         this.#noteForeignPeer(peer.address, problem, other);
         return problem?.sentence;
       },
@@ -256,10 +254,6 @@ export class Links {
     if (isBound && record.directoryId !== other.directoryId) {
       return { kind: 'wiped', sentence: wipedDiskMessage(record.name) };
     }
-    // A low version alone may come from --cluster-version-max, and a high one shows that the member
-    // has been upgraded since its last welcome.
-    if (this.#peers.get(other.memberId)?.isTooOld && other.versions.highest < advanceArchivesSince)
-      return { kind: 'protocol', sentence: tooOldMessage(other) };
     return this.#versionProblem(self, other, record !== undefined);
   }
 
@@ -401,13 +395,6 @@ function clusterMismatch(other: HandshakeInfo, self: HandshakeInfo): string {
     `${both}: one lists the members ${other.initialCluster}, and the other ` +
     `lists ${self.initialCluster}. All members of a new cluster must use ` +
     'the same --initial-cluster (or DNS records) and the same cluster token'
-  );
-}
-
-function tooOldMessage({ name }: HandshakeInfo): string {
-  return (
-    `${name} runs Lockstep 1.2 or earlier, and a rolling upgrade is supported only from 1.8. ` +
-    'Stop all members, upgrade them, and start them again; their data is kept'
   );
 }
 

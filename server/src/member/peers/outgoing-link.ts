@@ -96,8 +96,6 @@ export class Peer {
   diskBytes: number | undefined;
   /** The member's reported reason for being unhealthy. Unknown while the link is down. */
   unhealthy: string | undefined;
-  /** True if the member's last welcome had no disk limit, which only 1.2 and earlier omit. */
-  isTooOld = false;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
     this.id = id;
@@ -244,7 +242,6 @@ export class Peer {
       return this.#onPong(frame.wallMs);
     }
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
-    this.isTooOld = frame.diskBytes === undefined;
     const problem = this.#events.welcomed(this, frame.self);
     if (problem !== undefined) return this.#disconnect(problem);
     this.#state = 'up';

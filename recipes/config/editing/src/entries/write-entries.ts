@@ -157,17 +157,6 @@ async function planMetadataWrites(
   for (const [folder, shape] of around)
     if (partial.has(folder) || !(await mayWrite(client, [bytesOfText(folder + shapeName)])))
       unwritable.set(folder, shape);
-  // In 1.1 clients, a shape cannot override whether a name is a value or a section. A revert goes
-  // ahead anyway, because it must not require permissions outside its folder. So does a user who
-  // is limited to that folder.
-  for (const [folder, shape] of origin?.range === now.range ? [] : unwritable) {
-    if (partial.has(folder)) continue;
-    const lead = prefix.slice(folder.length);
-    const typed = changed
-      .filter(needsExplicitType)
-      .map((one) => ({ ...one, name: lead + one.name }));
-    if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
-  }
   // Never guess a type that a hidden shape may have.
   const source = origin ?? now;
   const isOriginHidden = remedyForDoubt(source.prefix, source.hidden) !== undefined;
@@ -218,13 +207,6 @@ async function planMetadataWrites(
 
 function needsExplicitType(entry: Entry): boolean {
   return !isSame(typedValue(entry), valueIn(entry.text));
-}
-
-/** Returns whether a name is a value in one list and a section in the other. */
-function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
-  const blocks = (values: ReadonlyMap<string, Leaf>, leaves: readonly Leaf[]): boolean =>
-    leaves.some(({ name }) => sectionsOf(name).some((section) => values.has(section)));
-  return blocks(byName(one), other) || blocks(byName(other), one);
 }
 
 const flatStyle: FileStyle = { ...emptyShape, isFlat: true };
