@@ -8,7 +8,10 @@ import {
   watchesText,
 } from '@lockstep/editing';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { agoText, bytesText, countOf, countText, failureText, nameText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { nameText } from '../page/previews.ts';
+import { bytesText, countOf, countText } from '../page/quantities.ts';
+import { agoText } from '../page/times.ts';
 import type { FolderReaders } from './clients-model.ts';
 
 const readersShown = 200;

@@ -3,7 +3,7 @@ import { clientsOf, readersOf } from '@lockstep/client/internal';
 import type { ClientsResult, ReadersResult } from '@lockstep/client/internal/protocol';
 import type { JudgedReader } from '@lockstep/editing';
 import { editingLibrary } from '../editor/schema-check.ts';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 
 const clientsShown = 200;
 const intervalMs = 4_000;

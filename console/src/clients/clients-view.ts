@@ -1,8 +1,8 @@
 import { textFromBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf } from '../page/format.ts';
 import { LazyModule } from '../page/lazy-module.ts';
+import { countOf } from '../page/quantities.ts';
 
 export const clientLists = new LazyModule(() => import('./client-lists.ts'));
 

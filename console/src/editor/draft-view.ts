@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf } from '../page/format.ts';
+import { countOf } from '../page/quantities.ts';
 import { focus, hasLeft } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
 import type { Conflict } from '../values/three-way-merge.ts';

@@ -13,9 +13,9 @@ import type { ConsoleState } from '../console-state.ts';
 import { historySection } from '../history/history-view.ts';
 import { changeKindOf } from '../history/key-change.ts';
 import { lockWarning } from '../locks/delete-warning.ts';
-import { bytesText, countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesText, countText } from '../page/quantities.ts';
 import { focus } from '../page/rendering.ts';
 import {
   type Address,

@@ -12,8 +12,9 @@ import {
   noLease,
   textFromBytes,
 } from '@lockstep/client/internal/protocol';
-import { bytesOf, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesOf } from '../page/previews.ts';
 import type { Toast } from '../page/toast.ts';
 import { checkPut } from './put-check.ts';
 

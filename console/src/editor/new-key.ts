@@ -5,7 +5,7 @@ import {
   schemaKeyStart,
   textFromBytes,
 } from '@lockstep/client/internal/protocol';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter } from './key-writer.ts';
 import { unsavedWarning } from './open-key.ts';

@@ -7,7 +7,8 @@ import {
   noLease,
 } from '@lockstep/client/internal/protocol';
 import { KeyVersions } from '../history/key-versions.ts';
-import { bytesOf, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { bytesOf } from '../page/previews.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
 import { type MergeResult, mergeJson } from '../values/three-way-merge.ts';
 import { detectFormat, formatValue, parseValue, type ValueFormat } from '../values/value-format.ts';

@@ -4,8 +4,8 @@ import {
   type ByteString,
   schemaKeyStart,
 } from '@lockstep/client/internal/protocol';
-import { bytesOf } from '../page/format.ts';
 import { LazyModule } from '../page/lazy-module.ts';
+import { bytesOf } from '../page/previews.ts';
 import { folderOf, pathTo } from '../page/url-fragment.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
 

@@ -1,7 +1,7 @@
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { icon } from '../page/icons.ts';
 import { keyText } from '../page/key-text.ts';
 import { valueBox } from '../values/value-view.ts';

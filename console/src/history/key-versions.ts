@@ -1,5 +1,5 @@
 import { type Client, KeyHistory } from '@lockstep/client';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import type { KeyChange } from './key-change.ts';
 
 const changesPerRead = 10;

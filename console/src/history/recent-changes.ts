@@ -4,7 +4,8 @@ import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client
 import { isInternal, isTypeMetadata, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { bytesOf, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { bytesOf } from '../page/previews.ts';
 import { changedParts } from '../values/line-diff.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';

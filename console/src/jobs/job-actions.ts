@@ -7,7 +7,7 @@ import type { JobProblem, Problem } from '@lockstep/election/internal';
 import { type Action, withRecheck } from '../actions/action.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
 import type { Concern, ConcernNote } from '../overview/concern.ts';
-import { bytesOf } from '../page/format.ts';
+import { bytesOf } from '../page/previews.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 
 export function jobActions(job: JobStatus): Action[] {

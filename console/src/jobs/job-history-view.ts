@@ -2,7 +2,8 @@ import type { JobResult, JobRunStatus, JobStatus } from '@lockstep/election';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
 import { recipes } from '../locks/lock-state.ts';
-import { formatTime, millisecondsText, nameText, secondsText } from '../page/format.ts';
+import { nameText } from '../page/previews.ts';
+import { formatTime, millisecondsText, secondsText } from '../page/times.ts';
 
 type State = JobResult['state'] | JobRunStatus['state'];
 

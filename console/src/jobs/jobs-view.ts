@@ -8,16 +8,10 @@ import type { LockListing } from '../locks/lock-search.ts';
 import { clientLink, emptyList, totalText, unreadText } from '../locks/locks-view.ts';
 import { absenceOf } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
-import {
-  agoText,
-  bytesOf,
-  countOf,
-  countText,
-  formatTime,
-  nameText,
-  secondsText,
-} from '../page/format.ts';
+import { bytesOf, nameText } from '../page/previews.ts';
+import { countOf, countText } from '../page/quantities.ts';
 import { searchBar } from '../page/search-view.ts';
+import { agoText, formatTime, secondsText } from '../page/times.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader } from '../page/widgets.ts';
 import { formatProblem, jobActions, problemsOf } from './job-actions.ts';

@@ -1,8 +1,8 @@
 import { KeyValue } from '@lockstep/client';
 import { type ByteString, describedFolder, noLease } from '@lockstep/client/internal/protocol';
 import { isProgramRecord, reservedStart } from '@lockstep/config/internal';
-import { bytesOf } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesOf } from '../page/previews.ts';
 
 export interface Entry {
   readonly key: ByteString;

@@ -9,8 +9,9 @@ import {
 } from '@lockstep/client/internal/protocol';
 import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { bytesOf, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesOf } from '../page/previews.ts';
 import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
 import { type KeyRange, keyAfter, rangeOf, selectorOf } from './key-range.ts';
 

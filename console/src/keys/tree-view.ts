@@ -2,8 +2,8 @@ import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { countText } from '../page/quantities.ts';
 import { fragmentOf } from '../page/url-fragment.ts';
 import { type Folder, folderName, isFolder, type Row } from './table-rows.ts';
 

@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import { emptyBytes, type LeaseId } from '@lockstep/client/internal/protocol';
 import type { CurrentUser } from '../login/current-user.ts';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { keyText } from '../page/key-text.ts';
 import { type Listing, matching, type Query, rowsMax } from '../page/listing.ts';
 import { LeaseReader, type ReadLease, type ShownLease } from './read-leases.ts';

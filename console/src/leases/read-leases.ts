@@ -8,8 +8,9 @@ import {
 import type { QueueState } from '@lockstep/election/internal';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { clientText, recipes } from '../locks/lock-state.ts';
-import { bytesOf, shortId, textPreview } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesOf, textPreview } from '../page/previews.ts';
+import { shortId } from '../page/quantities.ts';
 
 export interface ShownLease {
   readonly id: LeaseId;

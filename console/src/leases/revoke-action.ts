@@ -2,8 +2,9 @@ import { jobOfKey } from '@lockstep/client/internal';
 import { type ByteString, textFromBytes } from '@lockstep/client/internal/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import type { Action } from '../actions/action.ts';
-import { bytesOf, countOf, countText } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
+import { bytesOf } from '../page/previews.ts';
+import { countOf, countText } from '../page/quantities.ts';
 import type { ShownLease } from './read-leases.ts';
 
 const namesShown = 10;

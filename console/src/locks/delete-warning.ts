@@ -1,5 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
-import { nameText } from '../page/format.ts';
+import { nameText } from '../page/previews.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 
 /** Warns a user who is about to delete the key or the lease of a client of this lock. */

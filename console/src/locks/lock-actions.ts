@@ -2,7 +2,8 @@ import type { ObservedQueue, Problem, QueueClient } from '@lockstep/election/int
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
-import { countOf, secondsText } from '../page/format.ts';
+import { countOf } from '../page/quantities.ts';
+import { secondsText } from '../page/times.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { clientText, recipes } from './lock-state.ts';
 

@@ -1,6 +1,6 @@
 import type { QueueClient } from '@lockstep/election/internal';
-import { shortId } from '../page/format.ts';
 import { LazyModule } from '../page/lazy-module.ts';
+import { shortId } from '../page/quantities.ts';
 
 export const recipes = new LazyModule(() => import('./recipes.ts'));
 

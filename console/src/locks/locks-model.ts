@@ -4,7 +4,7 @@ import { emptyBytes, type LeaseId } from '@lockstep/client/internal/protocol';
 import type { Observation, Problem, QueueMonitor } from '@lockstep/election/internal';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import type { Query } from '../page/listing.ts';
 import { type LockListing, listingOf } from './lock-search.ts';
 import { recipes } from './lock-state.ts';

@@ -6,15 +6,11 @@ import { rowActions } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { absenceOf, noneVisible } from '../login/absence.ts';
 import { emptyPage } from '../page/empty-states.ts';
-import {
-  bytesOf,
-  countText,
-  failureText,
-  formatTime,
-  nameText,
-  secondsText,
-} from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { bytesOf, nameText } from '../page/previews.ts';
+import { countText } from '../page/quantities.ts';
 import { searchBar } from '../page/search-view.ts';
+import { formatTime, secondsText } from '../page/times.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader, timeLeft } from '../page/widgets.ts';
 import { isHolder, releaseAction } from './lock-actions.ts';

@@ -8,7 +8,7 @@ import {
 import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { reservedStart } from '@lockstep/config/internal';
 import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-range.ts';
-import { bytesOf } from '../page/format.ts';
+import { bytesOf } from '../page/previews.ts';
 import { folderOf } from '../page/url-fragment.ts';
 
 /** How many of the keys with some prefix a user may read. */

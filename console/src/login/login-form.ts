@@ -1,5 +1,5 @@
 import { Auth, type Client, UnauthenticatedError } from '@lockstep/client';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import type { Credentials } from './saved-credentials.ts';
 
 export interface User extends Credentials {

@@ -6,7 +6,7 @@ import {
   type StatusResult,
   UnauthenticatedError,
 } from '@lockstep/client';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { type DownMember, downMembers } from './down-members.ts';
 
 /**

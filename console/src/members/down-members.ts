@@ -1,5 +1,5 @@
 import type { MemberInfo, StatusResult } from '@lockstep/client';
-import { countOf } from '../page/format.ts';
+import { countOf } from '../page/quantities.ts';
 
 export interface DownMember {
   readonly member: MemberInfo;

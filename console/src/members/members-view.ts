@@ -1,15 +1,9 @@
 import type { MemberInfo, RequestRate, RequestSample, StatusResult } from '@lockstep/client';
 import { html, nothing, svg, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
-import {
-  agoText,
-  bytesText,
-  clockText,
-  countText,
-  failureText,
-  formatTime,
-  millisecondsText,
-} from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { bytesText, countText } from '../page/quantities.ts';
+import { agoText, clockText, formatTime, millisecondsText } from '../page/times.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { type DownMember, faultToleranceText } from './down-members.ts';

@@ -2,8 +2,9 @@ import type { MemberInfo } from '@lockstep/client';
 import { noLeaderProblem, seesOtherCluster } from '@lockstep/client/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
-import { clockText, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { isOtherCluster, isUnderSubpath, pageBase } from '../page/page-origin.ts';
+import { clockText } from '../page/times.ts';
 import { fragmentOf } from '../page/url-fragment.ts';
 import { faultToleranceText, statesOf } from './down-members.ts';
 

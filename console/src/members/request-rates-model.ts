@@ -1,5 +1,5 @@
 import { type Client, Maintenance, type RequestSample } from '@lockstep/client';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 
 /** The member adds a sample every five seconds. */
 const intervalMs = 5_000;

@@ -1,8 +1,10 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { nameText } from '../page/previews.ts';
+import { countOf, countText } from '../page/quantities.ts';
+import { formatTime, secondsText } from '../page/times.ts';
 import { fragmentOf } from '../page/url-fragment.ts';
 import type { Concern, ConcernNote, RawOutput } from './concern.ts';
 

@@ -1,6 +1,6 @@
 /** Spells out keys so that different keys have different text. */
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
-import { escapeCharacters, hex, nameText } from './format.ts';
+import { escapeCharacters, hex, nameText } from './previews.ts';
 
 /** Literal text that could be mistaken for one of the escapes below. */
 const escapeLookalikes = /\\(?=[ux]\{)|␣/g;

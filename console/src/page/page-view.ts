@@ -15,11 +15,11 @@ import { membersPanel } from '../members/members-view.ts';
 import { notices } from '../members/notices-view.ts';
 import { concernsOf } from '../overview/collect-concerns.ts';
 import { overviewPanel } from '../overview/overview-view.ts';
-import { countText } from './format.ts';
 import { icon } from './icons.ts';
 import { keyText } from './key-text.ts';
 import { LazyModule } from './lazy-module.ts';
 import { clusterLabel } from './page-origin.ts';
+import { countText } from './quantities.ts';
 import { fragmentOf, type View, viewAddress, views } from './url-fragment.ts';
 import { clusterTag, toolButton } from './widgets.ts';
 

@@ -2,9 +2,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countText } from './format.ts';
 import { icon } from './icons.ts';
 import { type Listing, rowsMax } from './listing.ts';
+import { countText } from './quantities.ts';
 import { inputValueOf } from './widgets.ts';
 
 /** Renders the search field, and says what the table leaves out. */

@@ -1,9 +1,9 @@
 /** Small templates that several views use. */
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
-import { agoText, formatTime, secondsText } from './format.ts';
 import { type Icon, icon } from './icons.ts';
 import { clusterLabel } from './page-origin.ts';
+import { agoText, formatTime, secondsText } from './times.ts';
 
 export function radioGroup<Value extends string>(
   { name, legend }: { readonly name: string; readonly legend: string },

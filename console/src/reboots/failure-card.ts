@@ -14,7 +14,7 @@ import {
   type Symptom,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Concern, ConcernNote, RawOutput } from '../overview/concern.ts';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { consequencesOf, groupsText } from './consequences.ts';
 import { culpritsOf, type Failure, isOut } from './failures.ts';

@@ -16,8 +16,8 @@ import type {
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Action, withRecheck } from '../actions/action.ts';
-import { textPreview } from '../page/format.ts';
 import { LazyModule } from '../page/lazy-module.ts';
+import { textPreview } from '../page/previews.ts';
 import { maskedText } from '../values/mask-secrets.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 

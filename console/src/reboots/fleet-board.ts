@@ -9,7 +9,7 @@ import {
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { ClusterModel } from '../members/cluster-model.ts';
 import type { Concern } from '../overview/concern.ts';
-import { failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { operatorModule } from './fleet-actions.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
 import {

@@ -10,7 +10,8 @@ import {
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
-import { countOf, failureText } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
+import { countOf } from '../page/quantities.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { consequencesOf } from './consequences.ts';
 import { failureCard } from './failure-card.ts';

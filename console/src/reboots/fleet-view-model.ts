@@ -21,7 +21,8 @@ import {
   type GroupProblem,
   manualRebootWaits,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { countOf, countText, secondsText } from '../page/format.ts';
+import { countOf, countText } from '../page/quantities.ts';
+import { secondsText } from '../page/times.ts';
 import { type Failure, failuresOf, isAtRisk, outageOf, severeKinds } from './failures.ts';
 
 /** A host's state or badge, or the fact that it is down or runs a blocked version. */

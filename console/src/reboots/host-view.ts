@@ -24,8 +24,10 @@ import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/poli
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { countText, failureText, formatTime } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { outline } from '../page/icons.ts';
+import { countText } from '../page/quantities.ts';
+import { formatTime } from '../page/times.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
 import { causeLink, failureLink } from './failure-view.ts';

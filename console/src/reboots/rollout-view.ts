@@ -3,7 +3,7 @@ import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/descri
 import type { HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { countText } from '../page/format.ts';
+import { countText } from '../page/quantities.ts';
 import { outageOf } from './failures.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 

@@ -2,7 +2,9 @@
 import { namesPackages } from '@lockstep/reboot-coordinator/internal/description';
 import type { HistoryKind, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { clockText, countOf, formatTime, nameText, secondsText } from '../page/format.ts';
+import { nameText } from '../page/previews.ts';
+import { countOf } from '../page/quantities.ts';
+import { clockText, formatTime, secondsText } from '../page/times.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { isOut } from './failures.ts';
 import { type FleetSign, type FleetViewModel, stateTimeText } from './fleet-view-model.ts';

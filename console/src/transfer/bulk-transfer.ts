@@ -11,7 +11,8 @@ import {
 import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
-import { bytesText, countOf, countText, failureText, isOutage } from '../page/format.ts';
+import { failureText, isOutage } from '../page/failure-text.ts';
+import { bytesText, countOf, countText } from '../page/quantities.ts';
 import { maskedText } from '../values/mask-secrets.ts';
 import {
   type BulkOperation,

@@ -16,10 +16,12 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf, countText, failureText, formatTime } from '../page/format.ts';
+import { failureText } from '../page/failure-text.ts';
 import { icon } from '../page/icons.ts';
 import { fullName, keyName } from '../page/key-name.ts';
 import { decodedKeyText } from '../page/key-text.ts';
+import { countOf, countText } from '../page/quantities.ts';
+import { formatTime } from '../page/times.ts';
 import { commonFolder, parentOf } from '../page/url-fragment.ts';
 import {
   checkbox,

@@ -3,7 +3,9 @@ import { describedFolder } from '@lockstep/client/internal/protocol';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile, toEnvName } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';
-import { bytesOf, bytesText, failureText, isOutage, nameText } from '../page/format.ts';
+import { failureText, isOutage } from '../page/failure-text.ts';
+import { bytesOf, nameText } from '../page/previews.ts';
+import { bytesText } from '../page/quantities.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
 import { withConsoleAdvice } from './remedies.ts';
 

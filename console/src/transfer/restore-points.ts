@@ -1,8 +1,9 @@
 import { type Client, KeyHistory, type WatchEvent } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
 import { isInternal, isTypeMetadata } from '../keys/key-index.ts';
-import { bytesOf, countOf } from '../page/format.ts';
 import { decodedKeyText, keyText } from '../page/key-text.ts';
+import { bytesOf } from '../page/previews.ts';
+import { countOf } from '../page/quantities.ts';
 import type { TransferChoices } from './bulk-comparisons.ts';
 
 const changesRead = 1_000;

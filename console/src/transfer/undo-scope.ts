@@ -8,7 +8,7 @@ import {
 import { cursorAt } from '../history/history-cursor.ts';
 import { isInternal } from '../keys/key-index.ts';
 import { type KeyRange, keyAfter, selectorOf } from '../keys/key-range.ts';
-import { bytesOf } from '../page/format.ts';
+import { bytesOf } from '../page/previews.ts';
 import { commonFolder } from '../page/url-fragment.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { ByteString, WireBytes } from '@lockstep/client/protocol';
 import { diffArrays } from 'diff';
-import { bytesOf, preview, textPreview, valuePreview } from '../page/format.ts';
+import { bytesOf, preview, textPreview, valuePreview } from '../page/previews.ts';
 import { lineBreak } from './line-breaks.ts';
 import { detectFormat, formatValue } from './value-format.ts';
 

@@ -3,7 +3,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { typeOf, valueIn } from '@lockstep/config/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
-import { countOf, countText } from '../page/format.ts';
+import { countOf, countText } from '../page/quantities.ts';
 import { radioGroup, readOnlyText } from '../page/widgets.ts';
 import { changedLines, type DiffLine } from './line-diff.ts';
 import { maskedValue } from './mask-secrets.ts';

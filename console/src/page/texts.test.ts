@@ -1,15 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, bytesFromText } from '@lockstep/client/internal/protocol';
-import {
-  agoText,
-  bytesText,
-  countOf,
-  failureText,
-  preview,
-  secondsText,
-  valuePreview,
-} from './format.ts';
+import { failureText } from './failure-text.ts';
+import { preview, valuePreview } from './previews.ts';
+import { bytesText, countOf } from './quantities.ts';
+import { agoText, secondsText } from './times.ts';
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
 
