@@ -3,7 +3,6 @@ export const connectedAgent = {
   bootId: 'boot-1',
   instance: 'run-1',
   session: 's',
-  tellsFaults: true,
   knowsNewKernel: true,
 };
 

@@ -136,7 +136,7 @@ async function isConfirmed(
 ): Promise<boolean> {
   const risk =
     holder.process === undefined
-      ? 'The holder is a different program or runs version 1.0, so it cannot be asked to stop and may still be running when the next holder starts.'
+      ? 'The holder is a different program, so it cannot be asked to stop and may still be running when the next holder starts.'
       : 'The holder will be asked to stop. If it has not stopped within its TTL, it may still be running when the next holder starts.';
   warn(io, `${title} is held by ${describe(holder)}\n  ${risk}`);
   if (yes) return true;

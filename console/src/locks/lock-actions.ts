@@ -29,7 +29,7 @@ export function releaseAction(name: string, holder: LockHolder): Action {
     title: `Release the lock ${name} held by ${who}`,
     effects: [
       holder.process === undefined
-        ? 'The holder is a third-party client or runs Lockstep 1.0, so it cannot be notified and will lose the lock immediately.'
+        ? 'The holder is a third-party client, so it cannot be notified and will lose the lock immediately.'
         : 'The holder will be asked to stop, and has up to one lease TTL to do so.',
       successionText(holder),
     ],

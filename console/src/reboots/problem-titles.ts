@@ -18,7 +18,6 @@ export const minorTitles: Partial<
   'no-balancer': ['cannot be drained', 'cannot be drained'],
   'gave-back': ['returned its slot', 'returned their slots'],
   'long-wait': ['has been waiting too long', 'have been waiting too long'],
-  'old-agent': ['has an outdated agent', 'have outdated agents'],
   silent: ['has gone silent', 'have gone silent'],
 };
 

@@ -124,7 +124,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       ...gateway,
       counts,
       page: new PageSize(),
-      stores: new WeakMap(),
+      stores: new WeakMap<UpstreamUser, UpstreamStore>(),
       clients: new ClientRecords(() => gateway.clock.monotonicMs()),
       checkedLeases: new Map(),
       leaseChecks: new Map(),
@@ -137,7 +137,10 @@ export class UpstreamStore implements GatewayStore, UserStore {
   forUser(user: UpstreamUser | undefined): UpstreamStore {
     if (user === this.#user) return this;
     if (user === undefined) return new UpstreamStore(this.#shared, undefined);
-    return this.#shared.stores.getOrInsertComputed(user, () => new UpstreamStore(this.#shared, user));
+    return this.#shared.stores.getOrInsertComputed(
+      user,
+      () => new UpstreamStore(this.#shared, user),
+    );
   }
 
   /**

@@ -1,9 +1,9 @@
 import { Client } from '@lockstep/client';
 import { type Release, releasesSince } from '../releases.ts';
 
-/** Returns whether the agents of a release get no slot, and their hosts count as down. */
+/** Returns whether the agents of a release name no session, so that their hosts never count as healthy. */
 export function hasOldAgents(release: Release): boolean {
-  return !releasesSince('1.4.0').includes(release);
+  return !releasesSince('1.0.0').includes(release);
 }
 
 /**
@@ -17,7 +17,7 @@ export async function upgradeAgents(endpoints: string, release: Release): Promis
   for (const { key, value, lease } of (await client.range({ prefix: 'reboot/alive/' })).kvs) {
     const alive = JSON.parse(value);
     if (alive.session === undefined) newSessions.set(key.replace('/alive/', '/hosts/'), lease);
-    await client.put(key, JSON.stringify({ session: lease, ...alive, knowsNewKernel: true }), {
+    await client.put(key, JSON.stringify({ session: lease, ...alive }), {
       lease,
     });
   }

@@ -8,7 +8,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${policy}/fleet/fleet-host.ts`,
-        find: 'hasUsableAgent(host) && !isUnproven(host)',
+        find: 'alive !== undefined && !isUnproven(host)',
         replace: '!isUnproven(host)',
       },
     ],

@@ -87,7 +87,6 @@ async function writeClaim(
     bootId,
     instance,
     session: session.leaseId,
-    tellsFaults: true,
     knowsNewKernel: true,
     ...claim.abilities,
     canRefresh: claim.canRefresh || undefined,

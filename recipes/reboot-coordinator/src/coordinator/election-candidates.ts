@@ -15,7 +15,7 @@ import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
 /**
- * Added to every priority, as in 1.8. With another value, the priorities that users give to
+ * Added to every priority, as in 2.0. With another value, the priorities that users give to
  * processes of the two versions would no longer be comparable.
  */
 export const priorityBoost = 2;

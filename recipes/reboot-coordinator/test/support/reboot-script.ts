@@ -70,10 +70,6 @@ export class RebootScript {
         if (via === 'agent') this.#put(`reboot/alive/${id}`, connectedAgent);
       }
     },
-    'old-agent': (command) => {
-      for (const id of command.words())
-        this.#put(this.#keys.alive(id), { ...connectedAgent, knowsNewKernel: undefined });
-    },
     silent: (command) => {
       for (const id of command.words())
         this.#fleet.apply(`reboot/alive/${id}`, undefined, ++this.#revision);

@@ -29,9 +29,6 @@ import { workOf } from './slot-work.ts';
  */
 const recheckMsMax = 2 * 60_000;
 
-const grantedByOldCoordinator =
-  'it was granted by a coordinator of Lockstep 1.0 or earlier, which does not recheck a reboot; upgrade and restart the coordinator that "lockstep reboot status" names';
-
 type Objection = Pick<Recheck, 'whyNot' | 'suspects'>;
 
 /**
@@ -47,9 +44,6 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     await advance(own, context, expireUnusedSlot);
     return;
   }
-  // Don't drain for a recheck that will never come.
-  if (own.phase.slot.needsRecheck !== true)
-    return giveUp(own, { cause: 'fault', reason: grantedByOldCoordinator }, context);
   if (await workOf(own).postpone(own, context)) return;
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);

@@ -74,8 +74,6 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['is about to leave', { leftAt: now }, ''],
   ['has a failing check', { unfit: 'x' }, 'unhealthy!', 'down'],
   ['has a new agent', starting, 'starting', 'down'],
-  ['has an agent of 0.1', { alive: { session: undefined } }, 'old-agent!', 'down'],
-  ['has an agent of 1.3', { alive: { knowsNewKernel: undefined } }, 'old-agent!', 'down'],
   ['has no checks', { alive: { hasChecks: false } }, 'no-checks'],
   ['only checks a supervisor', { alive: { supervisor: 'docker.service' } }, 'no-checks'],
   ['reboots in a loop', { loop: { cause: 'kernel', boots: 3 } }, 'quarantined!'],

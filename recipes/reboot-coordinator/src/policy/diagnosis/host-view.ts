@@ -1,13 +1,7 @@
 /** A host as `status` reports it, and the conversions to and from that form. */
 
 import { removalTimeOf } from '../fleet/departed-hosts.ts';
-import {
-  type FleetHost,
-  hasOldAgent,
-  isLost,
-  isQuarantined,
-  isUnproven,
-} from '../fleet/fleet-host.ts';
+import { type FleetHost, isLost, isQuarantined, isUnproven } from '../fleet/fleet-host.ts';
 import type { RegisteredHost } from '../records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
 import type { HostRecord, OperatorRequest } from '../records/record-types.ts';
@@ -22,8 +16,6 @@ export interface HostView extends HostRecord {
    * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
    */
   readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to get a slot. The host counts as down. */
-  readonly hasOldAgent?: true | undefined;
   /** Set if neither the agent nor the group has any checks. */
   readonly hasNoChecks?: true | undefined;
   /** A process supervisor's unit, if no check tests what it runs. */
@@ -94,7 +86,6 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
   return {
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
-    ...(hasOldAgent(host) ? { hasOldAgent: true } : {}),
     ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
     ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
@@ -109,5 +100,5 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
 
 /** Returns whether the limits count the host as down. */
 export function isDown(host: HostView): boolean {
-  return isLost(decodeView(host), host.isAlive && !host.isUnproven && !host.hasOldAgent);
+  return isLost(decodeView(host), host.isAlive && !host.isUnproven);
 }

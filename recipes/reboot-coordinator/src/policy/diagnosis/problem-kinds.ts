@@ -33,7 +33,6 @@ export const problemTraits: Readonly<Record<ProblemKind, ProblemTraits>> = {
   // Counts as an outage because the canary keeps going down and coming back.
   'stuck-canary': { rank: 2, alert: 'stands still', isOutage: true, ignoresPause: true },
   absent: { rank: 3, alert: 'cannot tell', isOutage: true },
-  'old-agent': { rank: 3, alert: 'cannot tell', isOutage: true },
   unhealthy: { rank: 3, alert: 'cannot tell', isOutage: true },
   quarantined: { rank: 4, alert: 'quarantined', ignoresPause: true },
   clone: { rank: last, alert: 'id in use twice', isAnnounced: true, ignoresPause: true },

@@ -58,10 +58,7 @@ export interface Grant {
    * blamed on the update.
    */
   readonly wasRed?: boolean | undefined;
-  /**
-   * Set for every agent's slot. Without it, an agent returns the slot, and a 1.8 agent skips the
-   * recheck after the drain.
-   */
+  /** Set for every agent's slot. Without it, a 2.0 agent returns the slot. */
   readonly needsVerdict?: boolean | undefined;
   /**
    * Set by the agent to request the recheck. `isRed` is true if the drained host's checks are

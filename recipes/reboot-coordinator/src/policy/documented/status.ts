@@ -82,7 +82,6 @@ export type HostProblem = Problem<
   | 'absent'
   | 'red'
   | 'starting'
-  | 'old-agent'
   | 'silent'
   | 'outdated'
   | 'no-balancer'
@@ -154,8 +153,6 @@ export interface HostView extends HostRecord {
    * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
    */
   readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to get a slot. The host counts as down. */
-  readonly hasOldAgent?: true | undefined;
   /** Set if neither the agent nor the group has any checks. */
   readonly hasNoChecks?: true | undefined;
   /** A process supervisor's unit, if no check tests what it runs. */

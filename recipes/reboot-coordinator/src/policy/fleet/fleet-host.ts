@@ -40,7 +40,7 @@ type HostHealth = Pick<FleetHost, 'record' | 'phase' | 'health' | 'alive'>;
  */
 export function availabilityOf(host: HostHealth): Availability {
   const { record, phase, health, alive } = host;
-  const isVouchedFor = record.via !== 'agent' || (hasUsableAgent(host) && !isUnproven(host));
+  const isVouchedFor = record.via !== 'agent' || (alive !== undefined && !isUnproven(host));
   if (isLost(host, isVouchedFor)) return 'lost';
   if (holdsSlot(phase)) return 'busy';
   return isRerunRequested(health, alive?.session) ? 'asked' : 'up';
@@ -55,24 +55,12 @@ export function isLost(
 }
 
 /**
- * Returns whether an agent of 1.3 or earlier is connected. It may skip the recheck or ignore a
- * canceled reboot, so its host gets no slot and counts as down.
- */
-export function hasOldAgent(host: Pick<FleetHost, 'alive'>): boolean {
-  return host.alive !== undefined && !hasUsableAgent(host);
-}
-
-function hasUsableAgent({ alive }: Pick<FleetHost, 'alive'>): boolean {
-  return alive?.session !== undefined && alive.knowsNewKernel === true;
-}
-
-/**
  * Returns whether the checks have yet to pass for the soak period in the agent's current session.
  */
 export function isUnproven(host: HostHealth): boolean {
   const { phase, health, alive } = host;
-  if (!hasUsableAgent(host) || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
-  return health.kind === 'unproven' || health.session !== alive?.session;
+  if (alive === undefined || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
+  return health.kind === 'unproven' || health.session !== alive.session;
 }
 
 /**
@@ -121,7 +109,7 @@ export function isQuarantined(
  */
 export function isConnected(host: FleetHost): boolean {
   const { record, phase } = host;
-  if (record.via === 'agent') return hasUsableAgent(host);
+  if (record.via === 'agent') return host.alive !== undefined;
   return requestOf(phase)?.isAsking === true;
 }
 

@@ -3,7 +3,7 @@
 import { holdsSlot } from '../records/host-phases.ts';
 import type { HostRecord } from '../records/record-types.ts';
 import { namesPackages } from '../records/update.ts';
-import { type FleetHost, hasOldAgent, isUnproven, nameOf } from './fleet-host.ts';
+import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 
 const namesShownMax = 3;
 
@@ -54,7 +54,6 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
     return [failedText(phase.failure.version), failedText(phase.failure.version, 'have')];
   if (record.via === 'agent' && alive === undefined)
     return ['is not responding', 'are not responding'];
-  if (hasOldAgent(host)) return ['has an outdated agent', 'have outdated agents'];
   if (isUnproven(host)) return ['has only just started', 'have only just started'];
   if (health.kind !== 'unhealthy') return be('down');
   if (health.cause === 'check') return ['is failing its checks', 'are failing their checks'];
@@ -62,11 +61,6 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
     health.cause === 'returning' ? 'still returning to service' : 'not confirmed to be in rotation',
   );
 }
-
-export const oldAgentTexts = {
-  why: 'its agent runs Lockstep 1.3 or earlier, so the host gets no slot and counts as down',
-  remedy: 'upgrade Lockstep on that host, then run there: systemctl restart lockstep-reboot-agent',
-} as const;
 
 /**
  * Explains why a host in a reboot loop is quarantined. Resuming it without a fix would only restart

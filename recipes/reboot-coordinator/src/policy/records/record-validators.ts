@@ -246,7 +246,6 @@ const alive: FieldsOf<AliveRecord> = {
   bootId: text,
   instance: text,
   session: optional(text),
-  tellsFaults: optional(flag),
   knowsTarget: optional(flag),
   hasChecks: optional(flag),
   supervisor: optional(text),

@@ -6,7 +6,6 @@ import { removalTimeOf } from '../fleet/departed-hosts.ts';
 import {
   availabilityOf,
   type FleetHost,
-  hasOldAgent,
   isConnected,
   isQuarantined,
   isUnproven,
@@ -14,7 +13,7 @@ import {
   notBeforeOf,
 } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
-import { hostWord, oldAgentTexts, quarantineTexts } from '../fleet/host-text.ts';
+import { hostWord, quarantineTexts } from '../fleet/host-text.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { requestOf } from '../records/host-phases.ts';
 import { packagesText } from '../records/package-lists.ts';
@@ -110,8 +109,6 @@ export function disconnected({ host, group }: HostOnlyContext): WaitReason | und
   if (isConnected(host)) return undefined;
   if (via !== 'agent')
     return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
-  if (hasOldAgent(host))
-    return lastingReason('absent', `${oldAgentTexts.why}; ${oldAgentTexts.remedy}`);
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
     // Put the removal time only in the message. With `until` set, the host would be queued at that

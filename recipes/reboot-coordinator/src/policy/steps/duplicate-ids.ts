@@ -117,7 +117,7 @@ export function machineToConfirm(host: RegisteredHost, bootId: string | undefine
     );
   }
   throw new PolicyError(
-    `the agent that was rejected for host ${id} runs version 0.1.0, which does not identify its machine; upgrade that agent, or run: lockstep reboot decommission ${id}`,
+    `the machine that was rejected for host ${id} was not recorded; restart its agent, or run: lockstep reboot decommission ${id}`,
   );
 }
 
