@@ -7,7 +7,7 @@ export type Colors = Readonly<Record<Style, (text: string) => string>>;
 
 /** Colors are disabled if standard output is not a terminal, and by NO_COLOR or TERM=dumb. */
 export function colorsOf({ stdout, env }: Io): Colors {
-  const isEnabled = stdout.isTTY === true && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
+  const isEnabled = (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb' && stdout.isTTY === true;
   const styler = (style: Style) => (text: string) =>
     isEnabled ? styleText(style, text, { validateStream: false }) : text;
   return {
