@@ -129,8 +129,7 @@ export class FleetBoard {
     this.#selected = shown === 'hosts' ? id : undefined;
     this.#active = this.#selected ?? this.#active;
     // A link must not lead to a host that the filter hides.
-    if (shown !== 'hosts' || (this.chosen !== previous && this.#hidesChosen()))
-      this.#filter = undefined;
+    if (this.chosen !== previous && this.#hidesChosen()) this.#filter = undefined;
     if (shown === 'hosts' && !this.#followsHistory) this.#followHistory().catch(() => {});
     this.refresh();
     this.#changed();

@@ -84,8 +84,6 @@ export interface FleetViewModel {
   requestFor(
     id: string,
   ): (OperatorRequest & { readonly isForGroup?: boolean | undefined }) | undefined;
-  /** Returns whether a host has no update to boot, and waits only because of such a request. */
-  waitsOnlyOnRequest(id: string): boolean;
   /** Returns what a host would wait for after such a request. */
   waitsIfRequested(id: string): readonly WaitReason[];
 }
@@ -144,11 +142,6 @@ export function viewModelOf(
     hosts,
     nameOf,
     requestFor: (id) => (hosts.get(id)?.slot ? undefined : fleet.hosts.get(id)?.manualReboot),
-    waitsOnlyOnRequest: (id) => {
-      const { phase, record } = fleet.hosts.get(id) ?? {};
-      if (phase?.kind !== 'waiting' || phase.request.origin !== 'operator') return false;
-      return [undefined, record?.version].includes(phase.request.target);
-    },
     waitsIfRequested: (id) => manualRebootWaits(fleet, id, { now: status.at, memberFault }),
   };
 }

@@ -1,11 +1,10 @@
 /** The progress of a group's rollout. */
 import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/description';
-import type { HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { countText } from '../page/quantities.ts';
 import { outageOf } from './failures.ts';
-import type { FleetViewModel } from './fleet-view-model.ts';
 
 /**
  * The segments of the progress bar: the host state or badge that gives each its color, and its
@@ -20,12 +19,12 @@ const segments = [
   ['absent', 'down or unknown'],
 ] as const;
 
-function segmentOf(host: HostStatus, model: FleetViewModel): (typeof segments)[number][0] {
+function segmentOf(host: HostStatus, status: FleetStatus): (typeof segments)[number][0] {
   const { state, problems } = host;
   if (state !== 'failed' && outageOf(host) !== undefined) return 'absent';
-  if (state === 'idle' || state === 'done' || model.waitsOnlyOnRequest(host.id)) {
+  if (state === 'idle' || state === 'done') {
     if (firstOf(problems, ...doubtKinds)) return 'absent';
-    return runsBlockedVersion(host, model.status) ? 'at-risk' : 'done';
+    return runsBlockedVersion(host, status) ? 'at-risk' : 'done';
   }
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
@@ -33,13 +32,13 @@ function segmentOf(host: HostStatus, model: FleetViewModel): (typeof segments)[n
 
 export function progress(
   hosts: readonly HostStatus[],
-  model: FleetViewModel,
+  status: FleetStatus,
 ): TemplateResult | typeof nothing {
   const counted = segments
     .map(([sign, text]) => ({
       sign,
       text,
-      count: hosts.filter((host) => segmentOf(host, model) === sign).length,
+      count: hosts.filter((host) => segmentOf(host, status) === sign).length,
     }))
     .filter(({ count, sign }) => count > 0 || sign === 'done');
   const [done, ...others] = counted;

@@ -103,12 +103,12 @@ describe('what the console offers and claims for a host', { skip: noBrowser }, (
     await shows(page.locator('dialog .notice'), []);
   });
 
-  test('a requested reboot leaves a host up to date, and a resume says that it cancels it', async (t) => {
+  test('a host with a requested reboot counts as waiting, and a resume says that it cancels it', async (t) => {
     await register(hostOf('web-1'), hostOf('web-2', waiting));
     const page = await suite.open(t, 'fleet/web-1');
     await act(page, 'Reboot now');
     await shows(cell(page, 'web-1'), [/waiting .* reboot requested$/]);
-    await shows(page.locator('.rollout'), ['1 of 2 up to date · 1 waiting']);
+    await shows(page.locator('.rollout'), ['0 of 2 up to date · 2 waiting']);
     await act(page, 'Pause');
     await act(page, 'Resume');
     await page.getByText('web-1 resumed, and the request to reboot it was canceled.').waitFor();
