@@ -13,8 +13,8 @@ import { withHealth } from '../direct-member-clients.ts';
 export function errorOf(status: number, text: string): RequestError {
   const { code, message, data } = wireErrorIn(text);
   if (isErrorCode(data.code)) {
-    const { compactRevision, revision } = data;
-    return new RequestError(data.code, message, { compactRevision, revision });
+    const { compactRevision, revision, missing } = data;
+    return new RequestError(data.code, message, { compactRevision, revision, missing });
   }
   // Either a proxy answered instead of the member, or a newer version sent an unknown error.
   const sentence = message ?? `a member responded with HTTP status ${status}`;
