@@ -78,6 +78,7 @@ test('a number of tokens is not masked, but a numeric token is', () => {
   for (const [text, key] of [
     ['123456', 'otp_token'],
     ['123456', 'tokens/ada'],
+    ['123456', 'secrets/otp_tokens'],
     ['abc', 'api_tokens'],
     ['1234567890123456', 'api_tokens'],
   ])

@@ -8,12 +8,13 @@ import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/
 export const dots = '••••••••';
 
 const secretWord = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|access|private|secret|signing|encryption|license|master)[-_. ]?key|(?<![a-z])(?:app|application|auth|jwt|hmac)[-_ ]?key)s?`;
+const secretFolder = /(?:^|\/)(?:secrets?|credentials|passwords|tokens)\//i;
 /**
  * Matches keys whose values are secret, such as `token` (but not `token-ttl`) and any key in a
  * `secrets` folder.
  */
 const secretName = new RegExp(
-  String.raw`${secretWord}(?:[-_.]?(?:\d+|hash|base64|base|value|copy|old|new|bak|backup)){0,3}$|(?:^|/)(?:secrets?|credentials|passwords|tokens)/|\.key$`,
+  String.raw`${secretWord}(?:[-_.]?(?:\d+|hash|base64|base|value|copy|old|new|bak|backup)){0,3}$|${secretFolder.source}|\.key$`,
   'i',
 );
 const nonSecretValue = /^(?:true|false|on|off|null|""|''|)$/;
@@ -21,7 +22,7 @@ const nonSecretValue = /^(?:true|false|on|off|null|""|''|)$/;
 /** A limit such as `max_tokens = 4096` is no secret. */
 function isSecretValue(name: string, value: string): boolean {
   const isTokenCount = /^\d{1,7},?$/.test(value) && /[\w.-]tokens[\s"':=]*$/i.test(name.slice(-40));
-  return !isTokenCount && !nonSecretValue.test(value);
+  return (!isTokenCount || secretFolder.test(name)) && !nonSecretValue.test(value);
 }
 
 const jsonString = String.raw`"(?:[^"\\]|\\.)*"`;
