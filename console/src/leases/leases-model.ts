@@ -6,7 +6,10 @@ import { keyText } from '../page/key-text.ts';
 import { type Listing, matching, type Query, rowsMax } from '../page/listing.ts';
 import { LeaseReader, type ReadLease, type ShownLease } from './read-leases.ts';
 
-const concurrency = 200;
+/** Each lease takes a request, so a refresh reads the listed ones and only some of the others. */
+const batchSize = 200;
+/** How long a refresh reads further batches while leases are unread or the user is searching. */
+const readMsMax = 1_000;
 
 export interface LeasesModelOptions {
   readonly client: Client;
@@ -19,12 +22,15 @@ export interface LeasesModelOptions {
 /** The leases whose keys the user may read. */
 export class LeasesModel {
   readonly #options: LeasesModelOptions;
+  /** In the order in which they were last read. */
   readonly #known = new Map<LeaseId, ReadLease>();
   #leases: readonly ShownLease[] | undefined;
   #listing: (Query & Listing<ShownLease>) | undefined;
   #isPartial = false;
   #isReading = false;
-  #allDueAt = 0;
+  #unread = 0;
+  #wereAllRead = false;
+  #checkedName: string | undefined;
   #fault: string | undefined;
 
   constructor(options: LeasesModelOptions) {
@@ -36,13 +42,23 @@ export class LeasesModel {
     return this.#isPartial;
   }
 
+  /** The number of leases that have yet to be read, and may be missing from the list. */
+  get unread(): number {
+    return this.#unread;
+  }
+
+  /** The chosen lease that the last refresh has looked for. */
+  get checkedName(): string | undefined {
+    return this.#checkedName;
+  }
+
   get fault(): string | undefined {
     return this.#fault;
   }
 
   /**
-   * Returns undefined until all leases have been read. They start out sorted by name, and new ones
-   * are appended so that no row moves. The chosen lease is always listed.
+   * Returns undefined before the first refresh. The leases are sorted by name until all have been
+   * read; then new ones are appended, so that no row moves. The chosen lease is always listed.
    */
   list({ search, name }: Query): Listing<ShownLease> | undefined {
     const all = this.#leases;
@@ -57,40 +73,44 @@ export class LeasesModel {
     return this.#listing;
   }
 
-  /** Reads the new and the listed leases, and the others when they are due. Never rejects. */
+  /** Refreshes the list, and goes on while leases are unread. Never rejects. */
   async refresh(): Promise<void> {
     const query = this.#options.query();
     if (this.#isReading || query === undefined) return;
     this.#isReading = true;
     try {
-      if (await this.#read(query)) this.#show();
+      await this.#read(query);
+      this.#show();
+      this.#checkedName = query.name;
       this.#fault = undefined;
     } catch (error) {
       this.#fault = failureText(error, 'view leases');
     }
     this.#isReading = false;
     this.#options.changed();
+    if (this.#unread > 0 && this.#fault === undefined) void this.refresh();
   }
 
-  /** Returns false if the user has left the page. */
-  async #read(query: Query): Promise<boolean> {
+  /** Reads the listed leases, then the unread ones, then those that were read longest ago. */
+  async #read(query: Query): Promise<void> {
     const { client } = this.#options;
     const known = this.#known;
     const ids = new Set(await client.leases.list());
     for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
-    const began = performance.now();
-    const isAllDue = began >= this.#allDueAt;
-    const listed = new Set([query.name, ...(this.list(query)?.rows ?? []).map(({ id }) => id)]);
-    const wanted = [...ids].filter((id) => isAllDue || listed.has(id) || !known.has(id));
+    const listed = [query.name ?? '', ...(this.list(query)?.rows ?? []).map(({ id }) => id)];
+    const unread = [...ids].filter((id) => !known.has(id));
+    const queue = [...new Set([...listed.filter((id) => ids.has(id)), ...unread, ...known.keys()])];
     const reader = new LeaseReader(client);
-    const read = async (id: LeaseId) => known.set(id, await reader.read(id, known.get(id)));
-    for (let at = 0; at < wanted.length; at += concurrency) {
-      if (this.#options.query() === undefined) return false;
-      await Promise.all(wanted.slice(at, at + concurrency).map(read));
-    }
-    // Each lease takes a request, so rest for as long as it took to read them all.
-    if (isAllDue) this.#allDueAt = began + 2 * (performance.now() - began);
-    return true;
+    const read = async (id: LeaseId): Promise<void> => {
+      const lease = await reader.read(id, known.get(id));
+      known.delete(id);
+      known.set(id, lease);
+    };
+    const until = this.#leases === undefined ? 0 : performance.now() + readMsMax;
+    const needsMore = (): boolean => known.size < ids.size || query.search !== '';
+    do await Promise.all(queue.splice(0, batchSize).map(read));
+    while (queue.length > 0 && needsMore() && performance.now() < until);
+    this.#unread = ids.size - known.size;
   }
 
   #show(): void {
@@ -100,13 +120,14 @@ export class LeasesModel {
     // An older etcd names the keys to any user. A lease without keys may be anyone's.
     const isVisible = ({ keys }: ShownLease): boolean =>
       !this.#isPartial || (keys.length > 0 && keys.every((key) => user.mayRead(key)));
-    const positions = new Map(this.#leases?.map(({ id }, at) => [id, at]));
+    const positions = new Map(this.#wereAllRead ? this.#leases?.map(({ id }, at) => [id, at]) : []);
     const positionOf = ({ id }: ShownLease): number => positions.get(id) ?? positions.size;
     this.#leases = all
       .filter((one) => typeof one === 'object')
       .filter(isVisible)
       .sort((a, b) => positionOf(a) - positionOf(b) || byName(a, b));
     this.#listing = undefined;
+    this.#wereAllRead ||= this.#unread === 0;
   }
 }
 

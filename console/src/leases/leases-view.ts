@@ -18,17 +18,17 @@ import { revokeAction } from './revoke-action.ts';
 const keysShown = { usual: 8, chosen: 1_000 };
 
 export function leasesPanel(app: ConsoleState): TemplateResult {
-  const { fault, isPartial } = app.leases;
+  const { fault, isPartial, unread } = app.leases;
   const listing = app.leases.list(app.address);
   const firstStep = html`<p class="empty">No leases. To create one, open a session or run <code>lockstep lease grant</code>.</p>`;
   return html`
     <section class="panel wide" aria-label="Leases">
       <div class="bar"><h2>Leases <span class="quiet">${totalText(app, listing)}</span></h2></div>
-      ${searchBar(app, 'leases', listing)}
+      ${searchBar(app, 'leases', listing, unread === 0 ? undefined : `Reading ${countText(unread)} more…`)}
       ${listing && noLeaseNotice(app, listing)}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${isPartial ? html`<p class="quiet">Only the leases whose keys you have permission to read are listed.</p>` : nothing}
-      ${listing?.total === 0 ? absence<unknown>(app, firstStep, nothing) : nothing}
+      ${listing?.total === 0 && unread === 0 ? absence<unknown>(app, firstStep, nothing) : nothing}
       ${
         listing?.rows.length
           ? html`<table class="sheet leases" data-rows>
@@ -54,14 +54,20 @@ function totalText(
   app: ConsoleState,
   listing: Listing<ShownLease> | undefined,
 ): string | undefined {
-  if (listing === undefined) return app.leases.fault === undefined ? 'Loading…' : '';
+  if (listing === undefined || app.leases.unread > 0)
+    return app.leases.fault === undefined ? 'Loading…' : '';
   const total = `${countText(listing.total)} in use`;
   return listing.total > 0 ? total : absence(app, total, noneVisible);
 }
 
 function noLeaseNotice(app: ConsoleState, { rows }: Listing<ShownLease>): unknown {
   const { name: chosen } = app.address;
-  if (chosen === undefined || rows.some(({ id }) => id === chosen)) return nothing;
+  if (
+    chosen === undefined ||
+    chosen !== app.leases.checkedName ||
+    rows.some(({ id }) => id === chosen)
+  )
+    return nothing;
   const isId = /^-?\d+$/.test(chosen);
   const text = isId
     ? absence(

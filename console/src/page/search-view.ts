@@ -7,14 +7,18 @@ import { type Listing, rowsMax } from './listing.ts';
 import { countText } from './quantities.ts';
 import { inputValueOf } from './widgets.ts';
 
-/** Renders the search field, and says what the table leaves out. */
+/**
+ * Renders the search field, and says what the table leaves out.
+ * @param progress what to say instead while the list is incomplete.
+ */
 export function searchBar(
   app: ConsoleState,
   subject: 'locks' | 'jobs' | 'leases',
   listing: Listing<unknown> | undefined,
+  progress?: string,
 ): TemplateResult | typeof nothing {
   const { search } = app.address;
-  if (!listing?.total && search === '') return nothing;
+  if (!listing?.total && search === '' && progress === undefined) return nothing;
   const typed = (event: Event) =>
     app.go({ ...app.address, name: undefined, search: inputValueOf(event) }, 'replace');
   const [hint, order] =
@@ -28,7 +32,7 @@ export function searchBar(
         <input id="search" type="search" placeholder=${hint} aria-label="Search ${subject}" aria-keyshortcuts="/"
           maxlength="1000" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${live(search)} @input=${typed}>
       </div>
-      <p class="quiet" role="status">${listing && summaryOf(listing, search, order)}</p>
+      <p class="quiet" role="status">${progress ?? (listing && summaryOf(listing, search, order))}</p>
     </div>`;
 }
 
