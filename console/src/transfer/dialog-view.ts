@@ -79,6 +79,7 @@ export function showExport(app: ConsoleState, folder: string): void {
   app.showDialog({
     size: 'large',
     content: () => exportContent(app, exported),
+    close: () => exported.close(),
   });
 }
 
@@ -336,38 +337,39 @@ function followMove(app: ConsoleState, changes: Plan['changes']): void {
 }
 
 function exportContent(app: ConsoleState, exported: Export): TemplateResult {
-  const { folder, format, upcase, file } = exported;
-  const set = (options: Partial<Pick<Export, 'format' | 'upcase' | 'showsSecrets'>>) =>
-    void Object.assign(exported, options).update();
-  const { dialog } = app;
+  const { folder, file } = exported;
+  const { format, upcase } = exported.choices;
+  const reveal = () => {
+    exported.showsSecrets = true;
+    app.changed();
+  };
   const save = () =>
     app.attempt(async () => {
-      const current = await exported.update();
+      const current = await exported.current();
       if (current !== undefined) download(current);
-      else if (app.dialog !== dialog) throw new Error(`Nothing was downloaded. ${exported.fault}`);
     });
   const { secrets = 0 } = file ?? {};
   const isHidden = secrets > 0 && !exported.showsSecrets && !app.keys.showsSecrets;
   const content = isHidden
     ? html`<div class="plan"><div class="empty">
         <p>The file is hidden because it contains secrets in ${countOf(secrets, 'value')}.</p>
-        <p>${toolButton('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
+        <p>${toolButton('eye', 'Show the file', reveal)}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
   const problems = (file?.problems ?? []).map((problem) => failureText(problem));
   return html`
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${decodedKeyText(folder)}</code>`}</h2>
     <div class="bar">
-      ${radioGroup(formatField, formatLabels, format, (one) => set({ format: one }))}
-      ${format === 'env' ? checkbox(upcaseLabel, upcase, (checked) => set({ upcase: checked })) : nothing}
+      ${radioGroup(formatField, formatLabels, format, (one) => exported.choose({ format: one }))}
+      ${format === 'env' ? checkbox(upcaseLabel, upcase, (checked) => exported.choose({ upcase: checked })) : nothing}
     </div>
     ${content}
     ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : shortList(problems, '\n')))}
     <div class="bar">
-      <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? ' (preview truncated)' : nothing}</p>
+      <p id="summary" role="status">${exported.isReading ? 'Reading…' : file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? ' (preview truncated)' : nothing}</p>
       <div class="actions">
         <button @click=${() => app.showDialog(undefined)}>Close</button>
-        <button class="primary" ?disabled=${file === undefined && !exported.canRetry} @click=${save}>${icon('export')}Download</button>
+        <button class="primary" ?disabled=${!exported.canDownload} @click=${save}>${icon('export')}Download</button>
       </div>
     </div>`;
 }

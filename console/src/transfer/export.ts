@@ -21,64 +21,101 @@ export interface ExportedFile {
   readonly problems: readonly string[];
 }
 
+interface ExportChoices {
+  readonly format: DocumentFormat;
+  /** For `.env`: write the name db/host as DB_HOST. */
+  readonly upcase: boolean;
+}
+
 /** The keys of a folder as a file, as `lockstep export` writes it. */
 export class Export {
   readonly folder: string;
-  format: DocumentFormat = 'json';
-  /** For `.env`: write the name db/host as DB_HOST. */
-  upcase = true;
   /** Whether the user has asked to see a file with secrets. */
   showsSecrets = false;
   readonly #client: Client;
   readonly #changed: () => void;
-  #stop = new AbortController();
+  #choices: ExportChoices = { format: 'json', upcase: true };
+  /** Aborts when the preview is for other choices, or the dialog is closed. */
+  #previewing = new AbortController();
   #file: ExportedFile | undefined;
   #error: unknown;
+  #reads = 0;
 
   constructor(client: Client, folder: string, changed: () => void) {
     this.folder = folder;
     this.#client = client;
     this.#changed = changed;
-    void this.update();
+    this.choose({});
   }
 
-  /** The file as of the last {@link update}, for the preview. */
+  get choices(): ExportChoices {
+    return this.#choices;
+  }
+
+  /** The file as of the last read, for the preview. */
   get file(): ExportedFile | undefined {
     return this.#file;
   }
 
-  get fault(): string | undefined {
-    return this.#error === undefined
-      ? undefined
-      : failureText(this.#error, 'read all keys in this folder');
+  get isReading(): boolean {
+    return this.#reads > 0;
   }
 
-  get canRetry(): boolean {
-    return isOutage(this.#error);
+  get fault(): string | undefined {
+    return this.#error === undefined ? undefined : exportFailureText(this.#error);
+  }
+
+  get canDownload(): boolean {
+    return this.#file !== undefined || isOutage(this.#error);
+  }
+
+  choose(choices: Partial<ExportChoices>): void {
+    this.#previewing.abort();
+    this.#previewing = new AbortController();
+    this.#choices = { ...this.#choices, ...choices };
+    this.#file = undefined;
+    this.#refresh(this.#previewing.signal).catch(() => {}); // The dialog shows the error.
   }
 
   /**
-   * Reads the folder again, and resolves with the file. Resolves with undefined after an error, or
-   * if a later call has taken over.
+   * Reads the folder again, with the present choices even if the user goes on to change them.
+   * @returns undefined after an error that the dialog shows.
+   * @throws Error if the dialog no longer can.
    */
-  async update(): Promise<ExportedFile | undefined> {
-    this.#stop.abort();
-    this.#stop = new AbortController();
-    const { signal } = this.#stop;
-    this.#changed();
-    const { file, error } = await this.#read(signal).then(
-      (file) => ({ file, error: undefined }),
-      (error: unknown) => ({ file: undefined, error }),
-    );
-    if (signal.aborted) return undefined;
-    this.#file = file;
-    this.#error = error;
-    this.#changed();
-    return file;
+  current(): Promise<ExportedFile | undefined> {
+    const { signal: replaced } = this.#previewing;
+    return this.#refresh(undefined).catch((error: unknown) => {
+      if (replaced.aborted) throw new Error(`Nothing was downloaded. ${exportFailureText(error)}`);
+      return undefined;
+    });
   }
 
-  async #read(signal: AbortSignal): Promise<ExportedFile> {
-    const { folder, format, upcase } = this;
+  close(): void {
+    this.#previewing.abort();
+  }
+
+  /** Reads the file, and shows it or the error, unless the preview has been replaced by then. */
+  async #refresh(signal: AbortSignal | undefined): Promise<ExportedFile> {
+    const { signal: replaced } = this.#previewing;
+    this.#error = undefined;
+    this.#reads++;
+    this.#changed();
+    try {
+      const file = await this.#read(signal);
+      if (!replaced.aborted) this.#file = file;
+      return file;
+    } catch (error) {
+      if (!replaced.aborted) this.#error = error;
+      throw error;
+    } finally {
+      this.#reads--;
+      this.#changed();
+    }
+  }
+
+  async #read(signal: AbortSignal | undefined): Promise<ExportedFile> {
+    const { folder } = this;
+    const { format, upcase } = this.#choices;
     let secrets = 0;
     const count = ({ wireKey, wireValue }: KeyValue): void => {
       if (maskedValue(bytesOf(wireValue), bytesOf(wireKey)).secrets.length > 0) secrets++;
@@ -95,6 +132,10 @@ export class Export {
   }
 }
 
+function exportFailureText(error: unknown): string {
+  return failureText(error, 'read all keys in this folder');
+}
+
 function garbledNames(values: ExportedFolder['values']): string[] {
   return values.flatMap(({ name = '' }) =>
     /[^\0-\x7f]/.test(name) && describedFolder(name) === undefined
@@ -106,7 +147,7 @@ function garbledNames(values: ExportedFolder['values']): string[] {
 async function valuesIn(
   client: Client,
   prefix: string,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
   taken: (kv: KeyValue) => void,
 ): Promise<ExportedFolder> {
   let bytes = 0;

@@ -5,6 +5,7 @@ import { noBrowser } from '../../support/processes/browser.ts';
 import {
   button,
   ConsoleSuite,
+  delayCalls,
   editor,
   replaceText,
   row,
@@ -19,29 +20,6 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
   async function centerOf(element: Locator): Promise<[number, number]> {
     const { x, y, width, height } = (await element.boundingBox()) ?? assert.fail();
     return [x + width / 2, y + height / 2];
-  }
-
-  /**
-   * Delays the page's writes until the returned function is called.
-   * @param timesOut false to keep their timeouts from firing on a slow machine.
-   */
-  async function delayWrites(page: Page, timesOut: boolean): Promise<() => Promise<void>> {
-    const release = await page.evaluateHandle((timesOut) => {
-      const { send } = WebSocket.prototype;
-      const held: (() => void)[] = [];
-      WebSocket.prototype.send = function (data) {
-        if (String(data).includes('"kv.txn"')) held.push(() => send.call(this, data));
-        else send.call(this, data);
-      };
-      const { setTimeout } = window;
-      if (!timesOut) window.setTimeout = (run, ms) => (ms > 1_000 ? 0 : setTimeout(run, ms));
-      return () => {
-        WebSocket.prototype.send = send;
-        window.setTimeout = setTimeout;
-        for (const sendOne of held) sendOne();
-      };
-    }, timesOut);
-    return () => release.evaluate((run) => run());
   }
 
   test('the second click of a double click restores no other version', async (t) => {
@@ -116,7 +94,7 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     const page = await suite.open(t, 'keys/slow/a');
     await button(page, 'Edit').click();
     await replaceText(page, 'first');
-    const release = await delayWrites(page, false);
+    const release = await delayCalls(page, 'kv.txn', false);
     await page.keyboard.press('Control+Enter');
     await button(page, 'Saving…').waitFor();
     await page.keyboard.type(' x');
@@ -133,7 +111,7 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     await button(page, 'New key').click();
     await page.locator('#new-key').fill('made/a');
     await replaceText(page, 'first', 'new-value');
-    const release = await delayWrites(page, false);
+    const release = await delayCalls(page, 'kv.txn', false);
     await page.keyboard.press('Control+Enter');
     await button(page, 'Creating…').waitFor();
     await page.keyboard.type(' x');
@@ -148,7 +126,7 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     await suite.put({ 'busy/a': 'old' });
     const page = await suite.open(t, 'keys/busy/a');
     const searchDuring = async (outcome: string) => {
-      const release = await delayWrites(page, false);
+      const release = await delayCalls(page, 'kv.txn', false);
       await page.keyboard.press('Control+Enter');
       await page.getByRole('searchbox').pressSequentially('log');
       await release();
@@ -180,7 +158,7 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     await suite.put({ 'late/a': 'old' });
     const page = await suite.open(t, 'keys/late/a');
     const saveLate = async (meanwhile: string) => {
-      const release = await delayWrites(page, true);
+      const release = await delayCalls(page, 'kv.txn', true);
       await editor(page).press('Control+Enter');
       await shows(page.locator('#draft-fault'), [/^The cluster did not confirm the change/]);
       await page.keyboard.type(meanwhile);

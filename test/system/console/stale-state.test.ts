@@ -6,6 +6,7 @@ import {
   button,
   ConsoleSuite,
   confirm,
+  delayCalls,
   downloaded,
   importText,
   inFolderMenu,
@@ -30,6 +31,20 @@ describe('dialogs whose state changes while they are open', { skip: noBrowser },
     await suite.put({ 'out/password': 'hunter2' });
     await choose(page, 'YAML');
     await shows(page.locator('.plan'), [/^The file is hidden .* in 1 value/]);
+  });
+
+  test('a slow download arrives although the format is changed meanwhile', async (t) => {
+    await suite.put({ 'slow/ok': '2' });
+    const page = await suite.open(t, 'keys/slow/');
+    await button(page, 'Export').click();
+    await shows(page.locator('#summary'), ['slow.json']);
+    const release = await delayCalls(page, 'kv.scan', false);
+    const text = downloaded(page);
+    await shows(page.locator('#summary'), ['Reading…']);
+    await choose(page, 'YAML');
+    await release();
+    assert.deepEqual(JSON.parse(await text), { ok: 2 });
+    await shows(page.locator('.plan, #summary'), ['ok: 2', 'slow.yaml']);
   });
 
   test('the Delete choice applies to one destination, and Keep to all', async (t) => {

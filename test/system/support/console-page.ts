@@ -172,6 +172,36 @@ export async function importText(page: Page, json: string): Promise<void> {
   await confirm(page, 'Import');
 }
 
+/**
+ * Delays the page's calls of a method until the returned function is called.
+ * @param timesOut false to keep their timeouts from firing on a slow machine.
+ */
+export async function delayCalls(
+  page: Page,
+  method: string,
+  timesOut: boolean,
+): Promise<() => Promise<void>> {
+  const release = await page.evaluateHandle(
+    ([method, timesOut]) => {
+      const { send } = WebSocket.prototype;
+      const held: (() => void)[] = [];
+      WebSocket.prototype.send = function (data) {
+        if (String(data).includes(`"${method}"`)) held.push(() => send.call(this, data));
+        else send.call(this, data);
+      };
+      const { setTimeout } = window;
+      if (!timesOut) window.setTimeout = (run, ms) => (ms > 1_000 ? 0 : setTimeout(run, ms));
+      return () => {
+        WebSocket.prototype.send = send;
+        window.setTimeout = setTimeout;
+        for (const sendOne of held) sendOne();
+      };
+    },
+    [method, timesOut] as const,
+  );
+  return () => release.evaluate((run) => run());
+}
+
 /** Selects Download in the Export dialog, and returns the file's text. */
 export async function downloaded(page: Page): Promise<string> {
   const [download] = await Promise.all([
