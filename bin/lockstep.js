@@ -1,4 +1,6 @@
 #!/usr/bin/env node
-// Works both as CommonJS, which it is in a clone, and as an ES module, which it is in the npm
-// package.
-void import('@lockstep/cli/bin/lockstep.js');
+// The command of the package `lockstep`. A linked clone runs its own CLI, which has code caches.
+const { existsSync } = require('node:fs');
+
+if (existsSync(`${__dirname}/../cli`)) require('../cli/bin/lockstep.js');
+else require('../dist/lib/cli/bin/lockstep.js');

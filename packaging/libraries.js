@@ -52,6 +52,11 @@ export function targetsIn(conditions) {
   return [...('lockstep-source' in conditions ? [conditions] : []), ...nested.flatMap(targetsIn)];
 }
 
+/** A replacer for `JSON.stringify`, because the sources are not published. */
+export function withoutSources(key, value) {
+  return key === 'lockstep-source' ? undefined : value;
+}
+
 export async function manifestIn(folder) {
   return JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
 }

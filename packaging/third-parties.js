@@ -1,5 +1,4 @@
-// The packages of others that Lockstep contains: for the licences, the bill of materials and the
-// package `lockstep`.
+// The packages of others that Lockstep contains: for the licences and the bill of materials.
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { manifestIn, root, workspaces } from './libraries.js';
@@ -21,7 +20,7 @@ export async function thirdParties() {
  * Returns the installed packages of others on which these packages depend, directly or not, sorted
  * by name.
  */
-export async function dependenciesOf(packages) {
+async function dependenciesOf(packages) {
   const found = new Map();
   const waiting = [...packages];
   for (const user of waiting) {

@@ -3,25 +3,18 @@
 //   lockstep serve --allow-origin http://127.0.0.1:8000
 import { createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { createRequire } from 'node:module';
 import { dirname, extname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = dirname(fileURLToPath(import.meta.url));
-const entry = createRequire(import.meta.url).resolve('lockstep/client');
-const { resolve } = createRequire(entry);
-const folders = new Map([
-  ['lockstep', dirname(entry)],
-  ['client', dirname(dirname(resolve('@lockstep/client')))],
-  ['config', dirname(resolve('@lockstep/config'))],
-]);
+const dist = fileURLToPath(new URL('dist', import.meta.resolve('lockstep/package.json')));
 const types = { '.html': 'text/html', '.js': 'text/javascript' };
 
 const server = createServer((request, response) => {
   const path = normalize(new URL(request.url ?? '/', 'http://page').pathname);
   const name = path === '/' ? '/index.html' : path;
   const [, first, ...rest] = name.split('/');
-  const file = folders.has(first) ? join(folders.get(first), ...rest) : join(here, name);
+  const file = first === 'lockstep' ? join(dist, ...rest) : join(here, name);
   const type = types[extname(file)];
   if (type === undefined || !existsSync(file)) {
     response.writeHead(404).end();

@@ -29,7 +29,7 @@ export const entryPoints: ReadonlyMap<string, string> = new Map(
   files
     .filter((file) => posix.basename(file) === 'package.json')
     .flatMap((file) => entryPointsOf(posix.dirname(file), JSON.parse(read(file))))
-    // The package `lockstep` exports each library too; see packaging/entries.js.
+    // The package `lockstep` exports each library too; see packaging/package.js.
     .flatMap(([specifier, source]): [string, string][] => [
       [specifier, source],
       [specifier.replace('@lockstep/', 'lockstep/'), source],

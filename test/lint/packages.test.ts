@@ -80,6 +80,14 @@ test('libraries need each other only as peers, which pnpm does not fetch by name
   }
 });
 
+test('the package lockstep asks for the same versions as the libraries in it', () => {
+  const { dependencies = {} } = manifests.get('') ?? assert.fail();
+  for (const [folder, manifest] of manifests) {
+    for (const [name, range] of Object.entries(manifest.dependencies ?? {}))
+      assert.equal(dependencies[name] ?? range, range, `${folder}: ${name}`);
+  }
+});
+
 test('every package has a README, a description and, if published, the license text', () => {
   for (const [folder, manifest] of manifests) {
     const readme = folder === '' ? 'README.md' : `${folder}/README.md`;
@@ -135,8 +143,8 @@ test('a package declares exactly the dependencies that it imports', () => {
       if (npmPackages.has(name) && !imported.has(name)) faults.push(`${folder}: ${name}`);
     }
     for (const name of imported) {
-      // Dependencies of the root package are for development, so only private packages may use
-      // them.
+      // Dependencies of the root package are not installed with a standalone package, so only
+      // private packages may use them.
       const known = [
         ...declared,
         ...Object.keys(manifest.peerDependencies ?? {}),

@@ -20,9 +20,15 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 /**
- * The build output folder relative to the main module, when run as ESM, as CommonJS or from source.
+ * The build output folder relative to the main module, when run as ESM, as CommonJS, from source or
+ * from the package `lockstep`.
  */
-const folders = ['../console/', '../../console/', '../dist/console/'];
+const folders = [
+  '../console/',
+  '../../console/',
+  '../dist/console/',
+  '../lib/server/dist/console/',
+];
 
 /**
  * Reads the console's static files. Returns undefined if the console was not built, or if the

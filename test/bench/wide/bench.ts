@@ -1,4 +1,5 @@
 /** `npm run bench -- --only wide`: every feature through every interface, worst ratio first. */
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { comparedCheckout } from '../compared-release.ts';
@@ -66,7 +67,8 @@ async function contendersOf(options: Options): Promise<Contender[]> {
 
 async function lockstepIn(name: Contender['name'], checkout: string): Promise<Contender> {
   const command = join(checkout, 'cli/bin/lockstep.js');
-  const library = await import(pathToFileURL(join(checkout, 'dist/index.js')).href);
+  const entry = createRequire(join(checkout, 'package.json')).resolve('lockstep');
+  const library = await import(pathToFileURL(entry).href);
   const cli = lockstepProgram([], command);
   return { name, system: lockstep([], command), cli, library, checkout };
 }

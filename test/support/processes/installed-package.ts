@@ -100,7 +100,7 @@ export function bytesIn(folder: string): number {
 }
 
 /** The size of the installed `lockstep` package, whether it comes from a tarball or from Git. */
-export const usualPackageBytes = 17_400_000;
+export const usualPackageBytes = 20_100_000;
 
 /**
  * Catches a mistake such as a dependency that ships twice. After deliberate growth, raise `usual`.

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { globSync, readdirSync, readFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { run } from '../../support/processes/installed-package.ts';
 
@@ -58,21 +60,43 @@ for (const [how, load, flags] of [
   });
 }
 
-test('lockstep loads neither the server nor the reboot recipe', async () => {
-  const { metafile } = await build({
+test('import and require give the same classes, under their own names', async () => {
+  const program = `for (const name of ${JSON.stringify(['lockstep', ...entries])}) {
+    for (const [key, value] of Object.entries(await import(name))) {
+      if (require(name)[key] !== value) console.log(name, key, 'differs');
+      if (/^class\\\\b/.test(value?.toString?.()) && value.name !== key) console.log(key, value.name);
+    }
+  }`;
+  const words = ['--eval', `(async () => { ${program} })()`];
+  assert.equal((await run(process.execPath, words, { cwd: root })).stdout, '');
+});
+
+/** Bundles a program that uses `lockstep`. Returns the bundle and the files that were read. */
+async function bundled(contents, options) {
+  const { metafile, outputFiles } = await build({
     absWorkingDir: root,
-    entryPoints: ['dist/index.js'],
+    stdin: { contents, resolveDir: root },
     bundle: true,
-    platform: 'node',
     format: 'esm',
     write: false,
     metafile: true,
+    ...options,
   });
-  const folders = Object.keys(metafile.inputs).map((file) => /^(recipes\/)?[^/]+/.exec(file)[0]);
+  return { files: Object.keys(metafile.inputs), text: outputFiles[0].text };
+}
+
+test('lockstep loads neither the server nor the reboot recipe', async () => {
+  const { files } = await bundled("export * from 'lockstep';", { platform: 'node' });
+  const own = files.filter((file) => file.startsWith('dist/'));
+  assert.deepEqual(
+    own.filter((file) => !file.startsWith('dist/node/')),
+    [],
+  );
+  // A chunk names each of its sources in a comment.
+  const text = own.map((file) => readFileSync(join(root, file), 'utf8')).join('\n');
+  const folders = text.match(/(?<=^\/\/ )(recipes\/)?[\w-]+(?=\/\S+\.[jt]s$)/gm);
   assert.deepEqual([...new Set(folders)].sort(), [
     'client',
-    'dist',
-    'node_modules',
     'recipes/config',
     'recipes/election',
     'recipes/locks',
@@ -80,9 +104,71 @@ test('lockstep loads neither the server nor the reboot recipe', async () => {
   ]);
 });
 
+test('a page is no larger with lockstep than with the standalone libraries', async () => {
+  const sizeOf = async (name, from) => {
+    const { text } = await bundled(`export { ${name} } from '${from}';`, { minify: true });
+    return gzipSync(text).length;
+  };
+  for (const [name, library] of [
+    ['Client', 'client'],
+    ['Mutex', 'locks'],
+  ]) {
+    const size = await sizeOf(name, `lockstep/${library}`);
+    const standalone = await sizeOf(name, `@lockstep/${library}`);
+    // The minifier may choose other names.
+    assert.ok(size < standalone * 1.005, `${name}: ${size} bytes instead of ${standalone}`);
+  }
+});
+
+for (const [how, program, conditions] of [
+  ['import', "export * from 'lockstep';", []],
+  ['require', "console.log(require('lockstep'));", []],
+  ['require with module-sync', "console.log(require('lockstep'));", ['module-sync']],
+]) {
+  test(`with ${how}, a page gets the browser's platform`, async () => {
+    const { files } = await bundled(program, { platform: 'browser', conditions });
+    assert.deepEqual(files.join('\n').match(/platform-\w+(?=\.js$)/gm), ['platform-browser']);
+  });
+}
+
+for (const conditions of [[], ['--conditions=browser'], ['--no-experimental-require-module']]) {
+  test(`a lock accepts the client of a test cluster in ${['node', ...conditions].join(' ')}`, async () => {
+    const program = `(async () => {
+      const { Client, Mutex } = require('lockstep');
+      const cluster = await require('lockstep/server/testing').createTestCluster();
+      const client = cluster.client();
+      const held = await cluster.advanceUntil(new Mutex(client, 'a').run(() => true));
+      console.log(held, client instanceof Client);
+      await cluster.close();
+    })()`;
+    const { stdout } = await run(process.execPath, [...conditions, '-e', program], { cwd: root });
+    assert.equal(stdout, 'true true\n');
+  });
+}
+
+// In a clone, a package that is not declared would be found anyway.
+test('lockstep imports exactly its dependencies, and no workspace', () => {
+  const { dependencies, files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const patterns = files.map((folder) => `${folder}/**/*.{js,cjs,ts,cts}`);
+  const texts = globSync(patterns, { cwd: root }).map((file) =>
+    readFileSync(join(root, file), 'utf8').replaceAll('\\\n', ''),
+  );
+  assert.deepEqual(
+    texts.flatMap((text) => text.match(/(['"])@lockstep\/[\w/-]+\1/g) ?? []),
+    [],
+  );
+  const imports =
+    /^(?:import|export|\}).* from ['"]([\w@:/-]+)['"];$|(?<!['"`])\b(?:import|require)\("([\w@:/-]+)"\)/gm;
+  const names = texts
+    .flatMap((text) => [...text.matchAll(imports)].map(([, first, second]) => first ?? second))
+    .filter((name) => !isBuiltin(name))
+    .map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)[0]);
+  // The embedded script never runs its imports of "unused".
+  assert.deepEqual(new Set(names), new Set([...Object.keys(dependencies), 'lockstep', 'unused']));
+});
+
 test('every entry point loads without ECMAScript modules, as in Jest', async () => {
-  // The single executable's parts aren't in the package.
-  const files = globSync('**/*.cjs', { cwd: join(root, 'dist'), exclude: ['executable/**'] });
+  const files = globSync('**/*.cjs', { cwd: join(root, 'dist/cjs') });
   const names = files.map((file) => `lockstep/${file}`.replace(/(\/index)?\.cjs$/, ''));
   assert.ok(names.includes('lockstep/server'));
   const program = `for (const name of ${JSON.stringify(names)}) require(name);`;

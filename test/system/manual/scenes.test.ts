@@ -332,7 +332,7 @@ describe('the manual', { concurrency: 2 }, () => {
     async (shell, readers, clients) => {
       await shell.serveNewCluster();
       const program = [
-        `import { Client, LiveDocument } from '${root}/dist/index.js';`,
+        `import { Client, LiveDocument } from '${root}/dist/node/index.js';`,
         "await LiveDocument.open(Client.fromEnv(), 'app/');",
       ];
       writeFileSync(`${shell.folder}/shop.mjs`, program.join('\n'));

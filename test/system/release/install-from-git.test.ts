@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { installEnvironment } from '../../runner/environment.ts';
 import {
   assertNotDoubled,
   bytesIn,
@@ -12,13 +13,14 @@ import {
   write,
 } from '../../support/processes/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const program = `
-import { Client } from 'lockstep';
+import { Client, Mutex } from 'lockstep';
 import { startMember } from 'lockstep/server';
 const member = await startMember({ listen: '127.0.0.1:0' });
 const client = new Client({ endpoints: member.clientAddress });
-await client.put('a', 'b');
+await new Mutex(client, 'nightly').run(() => client.put('a', 'b'));
 console.log((await client.get('a')).value);
 await client.close();
 await member.close();
@@ -35,6 +37,7 @@ async function assertWorks(project: string): Promise<void> {
   write(project, { 'put.mjs': program });
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');
+  await assertCliComplete(join(project, 'node_modules/.bin/lockstep'));
   assertNotDoubled(bytesIn(join(project, 'node_modules/lockstep/')), usualPackageBytes);
 }
 
@@ -48,14 +51,15 @@ test('npm installs the CLI and the libraries from the git URL, without a warning
 });
 
 test('pnpm installs the CLI and the libraries from the git URL', async () => {
-  const pnpm = join(await projectWith('pnpm@10'), 'node_modules/.bin/pnpm');
+  const pnpm = join(await projectWith('pnpm@12'), 'node_modules/.bin/pnpm');
   const { stdout: commit } = await run('git', ['rev-parse', 'HEAD'], { cwd: repository });
   const source = `${url}#${commit.trim()}`;
   const project = temporaryDirectory();
   write(project, {
     'package.json': '{}',
-    'pnpm-workspace.yaml': `onlyBuiltDependencies: ["lockstep@${source}"]`,
+    'pnpm-workspace.yaml': `allowBuilds: { "lockstep@${source}": true }`,
   });
-  await run(pnpm, ['add', '--store-dir', temporaryDirectory(), source], { cwd: project });
+  const options = { cwd: project, env: installEnvironment() };
+  await run(pnpm, ['add', '--store-dir', temporaryDirectory(), source], options);
   await assertWorks(project);
 });

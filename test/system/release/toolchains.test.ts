@@ -3,7 +3,7 @@
  * bundle and test.
  */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -155,42 +155,30 @@ before(async () => {
   project = await projectWith(tarballs[0] ?? '');
 });
 
-test('the installed packages have no scripts, name their repository, and link only to what exists', () => {
-  const installed = join(project, 'node_modules/lockstep');
-  const own = filesIn(installed).filter((file) => !/node_modules\/(?!@lockstep\/)/.test(file));
-  const read = (file: string) => readFileSync(join(installed, file), 'utf8');
-  // The package.json files in these folders only set the module type.
-  const manifests = own.filter((file) => /(?<!(dist\/cjs|cli\/bin)\/)package\.json$/.test(file));
-  assert.equal(manifests.length, tarballs.length);
-  for (const file of manifests) {
-    const { scripts, workspaces, devDependencies, dependencies, homepage } = JSON.parse(read(file));
-    assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
-    assert.equal(homepage, repository);
-    for (const name of Object.keys(dependencies ?? {})) {
-      assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
-    }
+test('the packages have no scripts or bundled packages, name their repository, and link only to what exists', async () => {
+  for (const tarball of tarballs) {
+    const folder = temporaryDirectory();
+    await run('tar', ['-xzf', tarball, '-C', folder, '--strip-components=1']);
+    const files = filesIn(folder);
+    const read = (file: string) => readFileSync(join(folder, file), 'utf8');
+    const manifest = JSON.parse(read('package.json'));
+    for (const field of ['scripts', 'workspaces', 'devDependencies', 'bundleDependencies'])
+      assert.equal(manifest[field], undefined, `${tarball}: ${field}`);
+    assert.equal(manifest.homepage, repository);
+    assert.ok(!existsSync(join(folder, 'node_modules')), tarball);
+    const pages = files.filter((file) => file.endsWith('.md'));
+    assert.ok(pages.includes(tarball === tarballs[0] ? 'docs/getting-started.md' : 'README.md'));
+    const broken = pages.flatMap((file) => brokenLinks(file, read(file), { files, read }));
+    assert.deepEqual(broken, []);
   }
-  const pages = own.filter((file) => file.endsWith('.md'));
-  assert.ok(pages.includes('docs/getting-started.md'));
-  const broken = pages.flatMap((file) => brokenLinks(file, read(file), { files: own, read }));
-  assert.deepEqual(broken, []);
 });
 
-test('the installed package has not doubled in size, and has the licences of others but not their tests or manuals', (t) => {
+test('the installed package has not doubled in size, and has the licences of what its bundles contain', (t) => {
   const installed = join(project, 'node_modules/lockstep');
   const bytes = bytesIn(installed);
   t.diagnostic(`${bytes} bytes in ${filesIn(installed).length} files`);
   assertNotDoubled(bytes, usualPackageBytes);
-  const others = filesIn(join(installed, 'node_modules')).filter(
-    (file) => !/^@lockstep/.test(file),
-  );
-  assert.ok(others.includes('zod/LICENSE'), 'zod has no licence');
-  assert.ok(others.includes('bcryptjs/bin/bcrypt'), 'a command that a manifest names is missing');
-  const needless = /(?<!licen[cs]e)\.md$|\/(test|docs|src)\/|\.map$|(?<!\.d)\.ts$/i;
-  assert.deepEqual(
-    others.filter((file) => needless.test(file)),
-    [],
-  );
+  assert.match(readFileSync(join(installed, 'dist/lib/LICENSES-OF-OTHERS'), 'utf8'), /^zod \d/m);
 });
 
 test('the installed command serves the console, and checks schemas and passwords', () =>
@@ -238,10 +226,18 @@ test('the client ships as it was compiled, so that stack traces are readable', a
 
 const installers = {
   npm: { install: ['install'], fromLockfile: ['ci'] },
-  pnpm: { from: 'pnpm@10', install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
+  pnpm: { from: 'pnpm@12', install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
+  bun: { from: 'bun@1.5', install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
+  // With Plug'n'Play, there is no node_modules, and programs start through Yarn.
+  yarn: {
+    from: '@yarnpkg/cli-dist@4',
+    install: ['add'],
+    fromLockfile: ['install', '--immutable'],
+    isPlugAndPlay: true,
+  },
 };
 
-for (const [name, { from, install, fromLockfile }] of Object.entries(installers)) {
+for (const [name, { from, install, fromLockfile, isPlugAndPlay }] of Object.entries(installers)) {
   test(`${name} installs the tarball, and again from its lockfile in another folder`, async () => {
     const tool = from ? join(await projectWith(from), 'node_modules/.bin', name) : name;
     const [first, second] = [temporaryDirectory(), temporaryDirectory()];
@@ -250,17 +246,35 @@ for (const [name, { from, install, fromLockfile }] of Object.entries(installers)
       'one-copy.mjs': program.replace('CLIENT', 'lockstep/client'),
     });
     cpSync(tarballs[0], join(first, 'lockstep.tgz'));
-    const env = { ...installEnvironment(), CI: '' };
+    const env = {
+      ...installEnvironment(),
+      CI: '',
+      BUN_INSTALL_CACHE_DIR: temporaryDirectory(),
+      YARN_GLOBAL_FOLDER: temporaryDirectory(),
+      YARN_ENABLE_TELEMETRY: '0',
+      // Yarn doesn't read npm's settings.
+      YARN_NPM_REGISTRY_SERVER: (await npm(['config', 'get', 'registry'], first)).stdout.trim(),
+    };
     await run(tool, [...install, './lockstep.tgz'], { cwd: first, env });
     cpSync(first, second, {
       recursive: true,
-      filter: (path) => !path.includes('node_modules'),
+      filter: (path) => !/node_modules|\/\.(pnp|yarn)/.test(path),
     });
     rmSync(first, { recursive: true });
     await run(tool, fromLockfile, { cwd: second, env });
-    const { stdout } = await run(process.execPath, ['one-copy.mjs'], { cwd: second });
+    let [node, command] = [process.execPath, join(second, 'node_modules/.bin/lockstep')];
+    if (isPlugAndPlay) {
+      const output = async (...words: string[]) =>
+        (await run(tool, words, { cwd: second, env })).stdout.trim();
+      const flags = await output('node', '--print', 'process.env.NODE_OPTIONS');
+      const start = `#!/bin/sh\nNODE_OPTIONS='${flags}' exec '${node}'`;
+      [node, command] = [join(second, 'node'), join(second, 'lockstep')];
+      writeFileSync(node, `${start} "$@"`, { mode: 0o755 });
+      writeFileSync(command, `${start} '${await output('bin', 'lockstep')}' "$@"`, { mode: 0o755 });
+    }
+    const { stdout } = await run(node, ['one-copy.mjs'], { cwd: second });
     assert.equal(stdout, 'true true,true,true true\n');
-    await assertCliComplete(join(second, 'node_modules/.bin/lockstep'));
+    await assertCliComplete(command);
   });
 }
 
@@ -297,10 +311,11 @@ test('the root tarball installs the CLI and the libraries', async () => {
   // An application may have a client of its own beside the one that the recipes use.
   const application = join(project, 'application');
   write(application, { 'two-copies.mjs': program.replace('CLIENT', '@lockstep/client') });
-  for (const name of ['@lockstep/client', 'ws']) {
-    const nested = join(project, 'node_modules/lockstep/node_modules', name);
-    cpSync(nested, join(application, 'node_modules', name), { recursive: true });
-  }
+  write(application, { 'package.json': '{}' });
+  await npm(
+    ['install', tarballs.find((file) => /lockstep-client-\d/.test(file)) ?? ''],
+    application,
+  );
   const two = await run(process.execPath, ['two-copies.mjs'], { cwd: application });
   assert.equal(two.stdout, 'true true,true,true false\n');
 });
@@ -320,6 +335,22 @@ describe('lockstep in the projects of other tools', () => {
     });
     const jest = join(modules, 'jest/bin/jest.js');
     const { stderr } = await run(process.execPath, [jest], { cwd: project });
+    assert.match(stderr, /Tests: +1 passed, 1 total/);
+  });
+
+  test("Jest loads the browser's platform under the conditions of jsdom", async () => {
+    const cwd = join(project, 'jsdom');
+    write(cwd, {
+      'package.json': JSON.stringify({
+        jest: { testEnvironmentOptions: { customExportConditions: ['browser'] } },
+      }),
+      // Only the platform for Node shares its connections with other copies.
+      'page.test.js': `it('loads', () => {
+        expect(require('lockstep').Mutex.name).toMatch(/Mutex$/);
+        expect(Object.getOwnPropertySymbols(globalThis).map(String).join()).not.toMatch(/connections/);
+      });`,
+    });
+    const { stderr } = await run(process.execPath, [join(modules, 'jest/bin/jest.js')], { cwd });
     assert.match(stderr, /Tests: +1 passed, 1 total/);
   });
 
@@ -375,9 +406,10 @@ describe('lockstep in the projects of other tools', () => {
   });
 
   test('the types of all promised entries are whole, also those that come from other packages', async () => {
-    const entries = filesIn(join(project, 'node_modules/lockstep/dist'))
+    const entries = filesIn(join(project, 'node_modules/lockstep/dist/types'))
       .filter((file) => file.endsWith('.d.ts') && !file.includes('internal'))
       .map((file, at) => `export * as entry${at} from 'lockstep/${file.replace('.d.ts', '')}';`);
+    assert.ok(entries.length > 10, entries.join('\n'));
     const cwd = join(project, 'all-entries');
     write(cwd, { 'all.mts': entries.join('\n') });
     const common = '--target es2022 --strict --types node --noEmit --ignoreConfig all.mts';

@@ -1,13 +1,28 @@
-// Writes a CommonJS copy of each library into its dist/cjs, for Jest, which cannot `require`
-// ECMAScript modules. Node prefers the condition `module-sync`, so that `import` and `require` share
-// one copy.
+// Adds to each library's dist what the compiler cannot write.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { transform } from 'esbuild';
-import { alias, bundle } from './bundle.js';
+import { alias, bundle, writeBundle } from './bundle.js';
+import { scriptModule } from './embedded-script.js';
 import { bundleInputsOf, libraries, root } from './libraries.js';
 
-for (const { folder, manifest } of await libraries()) {
+await writeFile(join(root, 'client/dist/embedded-script.js'), await scriptModule());
+for (const library of await libraries()) {
+  if (library.manifest.name === '@lockstep/server') await writeServerBundle(library);
+  await writeCommonJsCopy(library);
+}
+
+/** The other libraries keep their modules, of which a page loads only some. */
+function writeServerBundle(server) {
+  const options = bundleInputsOf(server, (target) => target.default.replace('./dist/bundle/', ''));
+  return writeBundle({ ...options, outdir: join(server.folder, 'dist/bundle') });
+}
+
+/**
+ * Jest cannot `require` ECMAScript modules. Node prefers the condition `module-sync`, so that
+ * `import` and `require` share one copy.
+ */
+async function writeCommonJsCopy({ folder, manifest }) {
   const dist = join(folder, 'dist');
   const copy = join(dist, 'cjs');
   const earlier = await readdir(copy, { recursive: true }).catch(() => []);
