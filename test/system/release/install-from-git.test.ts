@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { installEnvironment } from '../../runner/environment.ts';
 import {
   assertNotDoubled,
@@ -37,7 +37,10 @@ async function assertWorks(project: string): Promise<void> {
   write(project, { 'put.mjs': program });
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');
-  await assertCliComplete(join(project, 'node_modules/.bin/lockstep'));
+  const builtConsole = pathToFileURL(
+    `${project}/node_modules/lockstep/dist/lib/server/dist/console/`,
+  );
+  await assertCliComplete(join(project, 'node_modules/.bin/lockstep'), builtConsole);
   assertNotDoubled(bytesIn(join(project, 'node_modules/lockstep/')), usualPackageBytes);
 }
 

@@ -5,13 +5,14 @@ import { run, write } from '../../support/processes/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { Server } from '../../support/processes/server.ts';
 
-const builtConsole = new URL('../../../server/dist/console/', import.meta.url);
+const ownConsole = new URL('../../../server/dist/console/', import.meta.url);
 
 /**
  * Runs a member with a packaged command, and uses the parts that it loads late or from files, which
  * a package could lack.
+ * @param builtConsole for a package that was built elsewhere, where the files get other hashes.
  */
-export async function assertCliComplete(command: string): Promise<void> {
+export async function assertCliComplete(command: string, builtConsole = ownConsole): Promise<void> {
   const address = `127.0.0.1:${await freePortRun(2)}`;
   const options = {
     cwd: temporaryDirectory(),
