@@ -5,7 +5,7 @@
 //
 //   lib     the files of the standalone packages, which import each other without those names
 //   node    the client and the recipes as one split bundle, which Node loads faster than modules
-//   web     entry points for the modules in lib, of which a page loads only those that it uses
+//   web     entry points for the modules in lib, which browsers and bundlers take only as needed
 //   cjs     entry points for the CommonJS copies in lib
 //   types   entry points for the declarations in lib
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';

@@ -86,7 +86,8 @@ async function bundled(contents, options) {
 }
 
 test('lockstep loads neither the server nor the reboot recipe', async () => {
-  const { files } = await bundled("export * from 'lockstep';", { platform: 'node' });
+  const asNode = { platform: 'node', conditions: [] };
+  const { files } = await bundled("export * from 'lockstep';", asNode);
   const own = files.filter((file) => file.startsWith('dist/'));
   assert.deepEqual(
     own.filter((file) => !file.startsWith('dist/node/')),
@@ -104,17 +105,19 @@ test('lockstep loads neither the server nor the reboot recipe', async () => {
   ]);
 });
 
-test('a page is no larger with lockstep than with the standalone libraries', async () => {
-  const sizeOf = async (name, from) => {
-    const { text } = await bundled(`export { ${name} } from '${from}';`, { minify: true });
+test('a bundle is no larger with lockstep than with the standalone libraries', async () => {
+  const sizeOf = async (name, from, platform) => {
+    const program = `export { ${name} } from '${from}';`;
+    const { text } = await bundled(program, { minify: true, platform });
     return gzipSync(text).length;
   };
-  for (const [name, library] of [
-    ['Client', 'client'],
-    ['Mutex', 'locks'],
+  for (const [name, library, platform] of [
+    ['Client', 'client', 'browser'],
+    ['Mutex', 'locks', 'browser'],
+    ['Client', 'client', 'node'],
   ]) {
-    const size = await sizeOf(name, `lockstep/${library}`);
-    const standalone = await sizeOf(name, `@lockstep/${library}`);
+    const size = await sizeOf(name, `lockstep/${library}`, platform);
+    const standalone = await sizeOf(name, `@lockstep/${library}`, platform);
     // The minifier may choose other names.
     assert.ok(size < standalone * 1.005, `${name}: ${size} bytes instead of ${standalone}`);
   }
