@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -82,10 +83,10 @@ export function write(folder: string, files: Readonly<Record<string, string>>): 
   }
 }
 
-/** Makes the packages of another node_modules available to a project. */
+/** Makes the packages of another node_modules available to a project that lacks them. */
 export function addModules(project: string, from: string): void {
   for (const name of readdirSync(from)) {
-    if (name.startsWith('.')) continue;
+    if (name.startsWith('.') || existsSync(join(project, 'node_modules', name))) continue;
     symlinkSync(join(from, name), join(project, 'node_modules', name));
   }
 }
