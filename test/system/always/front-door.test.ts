@@ -64,7 +64,7 @@ test('import and require give the same classes, under their own names', async ()
   const program = `for (const name of ${JSON.stringify(['lockstep', ...entries])}) {
     for (const [key, value] of Object.entries(await import(name))) {
       if (require(name)[key] !== value) console.log(name, key, 'differs');
-      if (/^class\\\\b/.test(value?.toString?.()) && value.name !== key) console.log(key, value.name);
+      if (/^class /.test(value?.toString?.()) && value.name !== key) console.log(key, value.name);
     }
   }`;
   const words = ['--eval', `(async () => { ${program} })()`];
