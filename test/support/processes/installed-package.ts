@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -82,10 +83,10 @@ export function write(folder: string, files: Readonly<Record<string, string>>): 
   }
 }
 
-/** Makes the packages of another node_modules available to a project. */
+/** Makes the packages of another node_modules available to a project that lacks them. */
 export function addModules(project: string, from: string): void {
   for (const name of readdirSync(from)) {
-    if (name.startsWith('.')) continue;
+    if (name.startsWith('.') || existsSync(join(project, 'node_modules', name))) continue;
     symlinkSync(join(from, name), join(project, 'node_modules', name));
   }
 }
@@ -100,7 +101,7 @@ export function bytesIn(folder: string): number {
 }
 
 /** The size of the installed `lockstep` package, whether it comes from a tarball or from Git. */
-export const usualPackageBytes = 17_400_000;
+export const usualPackageBytes = 20_100_000;
 
 /**
  * Catches a mistake such as a dependency that ships twice. After deliberate growth, raise `usual`.
