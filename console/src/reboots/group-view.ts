@@ -67,7 +67,7 @@ export function groupSection(
           ${groupTags(status)}
           <div class="actions">${actionButtons(app, groupActions(status))}</div>
         </div>
-        ${progress(hosts, picture)}
+        ${progress(hosts, picture.status)}
         <p class="slots quiet">${slots}</p>
         ${canaryWait(group, shown)}
         ${groupNotices(group).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
