@@ -7,8 +7,7 @@ import { adopt } from './processes.ts';
 const driverMain = fileURLToPath(new URL('drivers/main.ts', import.meta.url));
 const answerTimeoutMs = 60_000;
 /**
- * The Node arguments of client processes. They load the built client, as applications do, because
- * tsx slows the sources down: it adds a call for each function that they create.
+ * The Node arguments of client processes. They load the built client, as applications do.
  */
 export const clientArguments = process.execArgv.filter(
   (argument) => argument !== '--conditions=lockstep-source',

@@ -2,7 +2,7 @@
  * Measures how long a fleet has no coordinator, and the bytes between the fleet and a real member
  * in that time.
  *
- * node --conditions=lockstep-source --import tsx test/bench/fleet-election.ts HOSTS...
+ * node --conditions=lockstep-source test/bench/fleet-election.ts HOSTS...
  */
 
 import { setMaxListeners } from 'node:events';

@@ -2,7 +2,7 @@
  * Measures what one reboot costs its agent and the coordinator among many hosts, beside the latest
  * release: their CPU time, and the bytes between them and a real member.
  *
- * node --conditions=lockstep-source --import tsx test/bench/fleet-reboot.ts HOSTS...
+ * node --conditions=lockstep-source test/bench/fleet-reboot.ts HOSTS...
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '@lockstep/reboot-coordinator';

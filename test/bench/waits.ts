@@ -2,7 +2,7 @@
  * Measures how long a get of another client waits while one client sends an expensive request, and
  * the longest step of the member's event loop, without the time for garbage collection.
  *
- *   node --conditions=lockstep-source --import tsx test/bench/waits.ts --part PART
+ *   node --conditions=lockstep-source test/bench/waits.ts --part PART
  *
  *   growth   the usual requests, with 10,000, 100,000 and 1,000,000 keys
  *   burden   requests that cost much time or memory, on members with a heap of 512 MiB

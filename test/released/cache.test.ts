@@ -57,7 +57,7 @@ test('a caller that waits for another process makes the folder when that process
       process.stdin.resume();
     });
     await cached({ name: 'a', inputs: ['1'], make }, ${JSON.stringify(cache)});`;
-  const flags = ['--import', import.meta.resolve('tsx'), '--input-type=module'];
+  const flags = ['--input-type=module'];
   const child = spawn(process.execPath, [...flags, '--eval', program]);
   t.after(() => child.kill('SIGKILL'));
   await once(child.stdout, 'data');

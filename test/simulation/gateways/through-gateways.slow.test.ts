@@ -2,7 +2,7 @@
  * Runs tests of the client and the recipes again, with a gateway in front of each member of their
  * simulated clusters. To run other files in this way:
  *
- *   node --conditions=lockstep-source --import tsx --import ./test/support/gateways/through-gateways.js --test FILE...
+ *   node --conditions=lockstep-source --import ./test/support/gateways/through-gateways.js --test FILE...
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -3,7 +3,7 @@
  * killed, paused and disconnected in an order given by a seed. Checks that no two contenders held
  * the mutex at the same time, and that their guarded writes are in the order of the tokens.
  *
- *   node --conditions=lockstep-source --import tsx test/system/locks/contest.ts --minutes 10 [--gateways]
+ *   node --conditions=lockstep-source test/system/locks/contest.ts --minutes 10 [--gateways]
  */
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
