@@ -34,3 +34,8 @@ test('member lists have the health of members instead of client addresses, and o
   const result = { members: 'a field of another method' };
   assert.equal(rewriteMemberList('kv.put', result, health), result);
 });
+
+test('a denial keeps the permission that is missing', () => {
+  const error = new RequestError('permission_denied', 'denied', { missing: 'the root role' });
+  assert.equal(errorOf(403, JSON.stringify({ error: error.toWire() })).missing, 'the root role');
+});

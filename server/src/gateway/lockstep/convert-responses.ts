@@ -30,6 +30,7 @@ interface ReceivedError {
     readonly retryable?: boolean;
     readonly compactRevision?: number;
     readonly revision?: number;
+    readonly missing?: string;
   };
 }
 
