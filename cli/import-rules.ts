@@ -40,6 +40,7 @@ function ruleOf(name: string, files: readonly string[], below: typeof layers): M
     modules: [...otherPackages, ...below.flat().map((folder) => `cli/${folder}`)],
     libraries: [
       'commander',
+      'picocolors',
       'cli-table3',
       'p-retry',
       'string-width',

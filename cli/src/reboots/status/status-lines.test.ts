@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
-import { colorsOf } from '../../framework/index.ts';
+import pc from 'picocolors';
 import { statusLines } from './status-lines.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
@@ -21,10 +21,7 @@ function linesOf(hosts: readonly string[], others: Readonly<Record<string, unkno
   for (const [key, value] of Object.entries({ ...policy, ...records, ...others })) {
     fleet.apply(key, JSON.stringify(value), 1);
   }
-  return statusLines(statusOf(fleet, { now }), {
-    colors: colorsOf({ stdout: {}, env: {} }),
-    shownMax: 10,
-  });
+  return statusLines(statusOf(fleet, { now }), { colors: pc.createColors(false), shownMax: 10 });
 }
 
 test('a group that waits for its window names the command that opens it', () => {
