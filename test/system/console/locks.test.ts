@@ -119,6 +119,20 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await client.leases.revoke(id);
   });
 
+  test('says that Run now uses up a retry', async (t) => {
+    const task = () => assert.fail('smtp is down');
+    const options = { everyMs: 3_600_000, retries: 3, retryDelayMs: 600_000, task };
+    const job = new PeriodicJob(client, 'retried', options);
+    const running = job.run({ onError: () => {} });
+    const page = await suite.open(t, 'jobs/retried');
+    await page.getByText('Run 1 will be listed once it succeeds or has no retries left.').waitFor();
+    await button(card(page, 'retried'), 'Run now…').click();
+    await shows(page.locator('dialog li'), [/will retry run 1 now, which uses up one/, /./]);
+    await confirm(page, 'Run now');
+    await page.getByText('Run 1 of retried is being retried.').waitFor();
+    await Promise.all([job.stop(), running]);
+  });
+
   test('names leases by their keys, keeps their order, and revokes one after a confirmation', async (t) => {
     const lock = await new Mutex(one, 'build', { identity: 'worker-1' }).acquire();
     t.after(() => lock.release());
