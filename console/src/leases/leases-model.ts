@@ -29,7 +29,6 @@ export class LeasesModel {
   #isPartial = false;
   #isReading = false;
   #unread = 0;
-  #wereAllRead = false;
   #checkedName: string | undefined;
   #fault: string | undefined;
 
@@ -57,8 +56,8 @@ export class LeasesModel {
   }
 
   /**
-   * Returns undefined before the first refresh. The leases are sorted by name until all have been
-   * read; then new ones are appended, so that no row moves. The chosen lease is always listed.
+   * Returns undefined before the first refresh. The leases start out sorted by name, and later
+   * ones are appended so that no row moves. The chosen lease is always listed.
    */
   list({ search, name }: Query): Listing<ShownLease> | undefined {
     const all = this.#leases;
@@ -88,7 +87,8 @@ export class LeasesModel {
     }
     this.#isReading = false;
     this.#options.changed();
-    if (this.#unread > 0 && this.#fault === undefined) void this.refresh();
+    const isBehind = this.#unread > 0 || this.#options.query()?.name !== query.name;
+    if (isBehind && this.#fault === undefined) void this.refresh();
   }
 
   /** Reads the listed leases, then the unread ones, then those that were read longest ago. */
@@ -106,7 +106,7 @@ export class LeasesModel {
       known.delete(id);
       known.set(id, lease);
     };
-    const until = this.#leases === undefined ? 0 : performance.now() + readMsMax;
+    const until = performance.now() + readMsMax;
     const needsMore = (): boolean => known.size < ids.size || query.search !== '';
     do await Promise.all(queue.splice(0, batchSize).map(read));
     while (queue.length > 0 && needsMore() && performance.now() < until);
@@ -120,14 +120,13 @@ export class LeasesModel {
     // An older etcd names the keys to any user. A lease without keys may be anyone's.
     const isVisible = ({ keys }: ShownLease): boolean =>
       !this.#isPartial || (keys.length > 0 && keys.every((key) => user.mayRead(key)));
-    const positions = new Map(this.#wereAllRead ? this.#leases?.map(({ id }, at) => [id, at]) : []);
+    const positions = new Map(this.#leases?.map(({ id }, at) => [id, at]));
     const positionOf = ({ id }: ShownLease): number => positions.get(id) ?? positions.size;
     this.#leases = all
       .filter((one) => typeof one === 'object')
       .filter(isVisible)
       .sort((a, b) => positionOf(a) - positionOf(b) || byName(a, b));
     this.#listing = undefined;
-    this.#wereAllRead ||= this.#unread === 0;
   }
 }
 

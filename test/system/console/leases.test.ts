@@ -22,7 +22,9 @@ describe('many leases, and releases that someone else began', { skip: noBrowser 
   }
 
   test('lists the first hundred by name, and finds the others by key, holder or ID', async (t) => {
-    const ids = await Promise.all(Array.from({ length: 230 }, (_, at) => lease(t, [`node/${at}`])));
+    const nodes = (from, length) =>
+      Promise.all(Array.from({ length }, (_, at) => lease(t, [`node/${from + at}`])));
+    const ids = await nodes(0, 130);
     await new Mutex(await session(t, 300), 'zone', { identity: 'dave' }).acquire();
     const page = await suite.open(t, 'leases');
     const [names, status] = [page.locator('.lease th'), page.locator('.lock-search [role=status]')];
@@ -30,7 +32,9 @@ describe('many leases, and releases that someone else began', { skip: noBrowser 
       names,
       Array.from({ length: 100 }, (_, at) => `node/${at}`),
     );
-    await shows(status, ['Showing 100 of 231. Search to find the others.']);
+    // More than one refresh reads.
+    ids.push(...(await nodes(130, 300)));
+    await shows(status, ['Showing 100 of 431. Search to find the others.']);
     await page.keyboard.press('/');
     await page.keyboard.type('node/229');
     await shows(names, ['node/229']);
