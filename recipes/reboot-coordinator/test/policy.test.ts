@@ -539,16 +539,13 @@ test('a group gets no command as a check while one of its agents would refuse it
   await fleet.group('db', { checks });
 });
 
-test('an unconfirmed limit is stored with a past limit of 1 that never ends', async (t) => {
+test('the past limit that 2.0 stores with an unconfirmed one is ignored', async (t) => {
   const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { count: 1 } });
-  fleet.addGroup('web', 3);
-  await ready(fleet, 3);
-  for (const change of [{ limit: { count: 3 } }, { soakMs: 1_000 }]) {
-    await fleet.run(fleet.operator.setGroup('web', change, { holdBackMs: 100_000 }));
-    const { past } = JSON.parse((await fleet.run(fleet.client.get('reboot/groups/web'))).value);
-    assert.deepEqual([past.limit, new Date(past.until).getUTCFullYear()], [{ count: 1 }, 9998]);
-  }
+  const past = { by: 'nobody', until: Date.UTC(9998, 0), grants: 0, limit: { count: 1 } };
+  const stored = { limit: { count: 3 }, past };
+  await fleet.run(fleet.client.put('reboot/groups/web', JSON.stringify(stored)));
+  const { groups } = await fleet.run(fleet.operator.status());
+  assert.deepEqual(groups[0].policy, { limit: { count: 3 } });
 });
 
 test('a policy with a misleading time zone is rejected', async (t) => {
