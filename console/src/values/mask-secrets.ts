@@ -21,7 +21,7 @@ const nonSecretValue = /^(?:true|false|on|off|null|""|''|)$/;
 
 /** A limit such as `max_tokens = 4096` is no secret. */
 function isSecretValue(name: string, value: string): boolean {
-  const isTokenCount = /^\d{1,7},?$/.test(value) && /[\w.-]tokens[\s"':=]*$/i.test(name.slice(-40));
+  const isTokenCount = /^\d{1,7},?$/.test(value) && /tokens[\s"':=]*$/i.test(name.slice(-40));
   return (!isTokenCount || secretFolder.test(name)) && !nonSecretValue.test(value);
 }
 
