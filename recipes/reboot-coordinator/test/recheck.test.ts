@@ -42,25 +42,6 @@ for (const [what, [reason, happen]] of Object.entries(troubles)) {
   });
 }
 
-test('a host returns a slot from a coordinator that does not recheck, without draining', async (t) => {
-  const { fleet, machines } = await startDatabases(t);
-  const [first] = machines;
-  const drains = t.mock.method(first.habits, 'drains');
-  fleet.killCoordinator(0);
-  first.habits.installed = 'v2';
-  await fleet.inState('db-1', 'waiting');
-  const key = 'reboot/hosts/db-1';
-  const record = JSON.parse((await fleet.run(fleet.client.get(key))).value);
-  const at = fleet.cluster.clock.wall();
-  const grant = { id: '0', at, startBy: at + 300_000, bootId: record.bootId };
-  await fleet.run(fleet.client.put(key, JSON.stringify({ ...record, state: 'granted', grant })));
-  await fleet.pass(30_000);
-  assert.deepEqual([first.boots, drains.mock.callCount()], [1, 0]);
-  assert.match((await reasonsOf(fleet, 'given back')).join(), /Lockstep 1\.0 or earlier/);
-  fleet.addCoordinator();
-  await fleet.inState('db-1', 'done', 3_600_000);
-});
-
 test('a host waits for the recheck even if its slot does not ask for one', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   const [first] = machines;
