@@ -10,7 +10,7 @@ import { Export } from '../../../console/src/transfer/export.ts';
 import { lockstep } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { MemberWithCli } from '../../support/members/member-with-cli.ts';
-import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { warningsOf } from '../../support/warnings.ts';
 
 async function withUsers(t, endpoints) {
@@ -103,13 +103,10 @@ test('on etcd, the user is warned until it may read the types, and changes none 
   assert.match(rejected.stderr, warning);
   assert.deepEqual([rejected.exitCode, `${rejected.stdout}`], [1, '']);
   assert.equal((await run('team', ['export', 'config/web/', '--format=env'])).stderr, '');
-  let onChange = () => {};
-  const inConsole = new Export(team, 'config/web/', () => onChange());
+  const inConsole = new Export(team, 'config/web/', () => {});
   for (const format of ['env', 'json', 'env'] as const) {
-    await new Promise<void>((resolve) => {
-      onChange = resolve;
-      Object.assign(inConsole, { format }).update();
-    });
+    inConsole.choose({ format });
+    await until('the export has been read', () => !inConsole.isReading);
     assert.equal(inConsole.file?.name, format === 'env' ? 'web.env' : undefined);
     assert.match(inConsole.fault ?? '', format === 'env' ? /^$/ : /annot tell whether/);
   }
