@@ -76,6 +76,8 @@ export const groups: readonly Group[] = [
     timed: [
       'cli-lock',
       'cluster/leases',
+      'cluster/sick-member',
+      'locks/blocked-holders',
       'locks/locks',
       'session-thread',
       'job-thread',
