@@ -3,6 +3,21 @@ import { admissionOf, outageOf, whenAborted } from '@lockstep/client/internal';
 import type { SessionSource } from '../queue/session-source.ts';
 import { isUnderLock } from '../tasks/task-context.ts';
 
+/**
+ * Reusable controllers from earlier waits. A new one is cheap in isolation, but on Node 26, 100 lock
+ * workers ran about a tenth slower without this pool.
+ */
+const controllerPool: AbortController[] = [];
+const poolSizeMax = 1_000;
+
+function newController(): AbortController {
+  const controller = new AbortController();
+  // Keep one listener. Otherwise Node deletes a Map entry, and that Map retains memory from earlier
+  // waits (see TransientMap).
+  controller.signal.addEventListener('abort', () => {}, { once: true });
+  return controller;
+}
+
 export interface WaitEnds {
   readonly signal: AbortSignal | undefined;
   /** In milliseconds. */
@@ -31,7 +46,7 @@ export interface WaitEnds {
  * accumulate on the session.
  */
 export class WaitDeadline {
-  readonly #ended = new AbortController();
+  readonly #ended = controllerPool.pop() ?? newController();
   readonly #cleanups: (() => void)[] = [];
   readonly #isAdmitted: () => boolean;
   #waitsFor: 'store' | 'lock' = 'store';
@@ -118,9 +133,14 @@ export class WaitDeadline {
     this.#ended.abort(reason);
   }
 
-  /** Removes the listeners and the timer. */
-  stop(): void {
+  /**
+   * Removes the listeners and the timer.
+   * @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it.
+   */
+  stop(isUnused = false): void {
     for (const undo of this.#cleanups) undo();
+    if (isUnused && !this.signal.aborted && controllerPool.length < poolSizeMax)
+      controllerPool.push(this.#ended);
   }
 
   #endOn(signal: AbortSignal | undefined): void {
