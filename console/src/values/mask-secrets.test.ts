@@ -75,8 +75,11 @@ test('a number of tokens is not masked, but a numeric token is', () => {
   assert.equal(maskedText('4096', 'llm/max_tokens').text, '4096');
   for (const text of ['{"maxTokens": 4096}', 'max_tokens: 4096', 'MAX_TOKENS=4096'])
     assert.equal(maskedText(text).text, text);
+  for (const text of ['{"tokens":482913}', 'TOKENS=482913', 'tokens: 482913', 'h/?tokens=482913'])
+    assert.equal(maskedText(text).text, text.replace('482913', dots));
   for (const [text, key] of [
     ['123456', 'otp_token'],
+    ['123456', 'app/tokens'],
     ['123456', 'tokens/ada'],
     ['123456', 'secrets/otp_tokens'],
     ['abc', 'api_tokens'],

@@ -21,7 +21,7 @@ const nonSecretValue = /^(?:true|false|on|off|null|""|''|)$/;
 
 /** A limit such as `max_tokens = 4096` is no secret. */
 function isSecretValue(name: string, value: string): boolean {
-  const isTokenCount = /^\d{1,7},?$/.test(value) && /tokens[\s"':=]*$/i.test(name.slice(-40));
+  const isTokenCount = /^\d{1,7},?$/.test(value) && /[\w.-]tokens[\s"':=]*$/i.test(name.slice(-40));
   return (!isTokenCount || secretFolder.test(name)) && !nonSecretValue.test(value);
 }
 
@@ -91,9 +91,11 @@ export interface Masked {
 export function maskedText(text: string, key = ''): Masked {
   if (isSecretName(key) && isSecretValue(key, text)) return { text: dots, secrets: [text] };
   const secrets: string[] = [];
-  const hide = (whole: string, lead: string): string => {
+  const hide = (whole: string, lead: string, ...more: unknown[]): string => {
     const secret = whole.slice(lead.length);
-    if (secret === dots || !isSecretValue(lead, secret)) return whole;
+    // A match may start in the middle of a name, so include the character before it.
+    const [offset, input] = more.slice(-2) as [number, string];
+    if (secret === dots || !isSecretValue(input.charAt(offset - 1) + lead, secret)) return whole;
     secrets.push(secret);
     return lead + dots;
   };
