@@ -72,7 +72,7 @@ export class LeasesModel {
     return this.#listing;
   }
 
-  /** Refreshes the list, and goes on while leases are unread. Never rejects. */
+  /** Refreshes the list, and continues while leases are unread. Never rejects. */
   async refresh(): Promise<void> {
     const query = this.#options.query();
     if (this.#isReading || query === undefined) return;
@@ -106,7 +106,8 @@ export class LeasesModel {
       known.delete(id);
       known.set(id, lease);
     };
-    const until = performance.now() + readMsMax;
+    // Show the first batch immediately.
+    const until = this.#leases === undefined ? 0 : performance.now() + readMsMax;
     const needsMore = (): boolean => known.size < ids.size || query.search !== '';
     do await Promise.all(queue.splice(0, batchSize).map(read));
     while (queue.length > 0 && needsMore() && performance.now() < until);

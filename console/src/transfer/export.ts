@@ -78,7 +78,7 @@ export class Export {
   }
 
   /**
-   * Reads the folder again, with the present choices even if the user goes on to change them.
+   * Reads the folder again, with the present choices even if the user then changes them.
    * @returns undefined after an error that the dialog shows.
    * @throws Error if the dialog no longer can.
    */
